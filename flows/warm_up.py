@@ -28,9 +28,7 @@ def warm_up(config: ExperimentConfig, plan: Plan) -> None:
 
 
 def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:
-    """Yield what prepares the later stages, in the order of their use."""
-    if uses_great_expectations(config):
-        yield from _imports("great_expectations")
+    """Yield what prepares the later stages, the longest last."""
     if config.output.tables:
         yield from _imports("scipy.special", "pandas", "pyarrow.parquet")
     if config.output.tables and len(plan.labels) > 1:
@@ -38,6 +36,8 @@ def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object
     if config.output.plots:
         yield from _imports("altair")
         yield start_engine
+    if uses_great_expectations(config):
+        yield from _imports("great_expectations")
 
 
 def _imports(*libraries: str) -> list[Callable[[], object]]:

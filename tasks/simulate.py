@@ -30,6 +30,7 @@ from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
@@ -151,7 +152,7 @@ class _Dispatcher:
         delivery: Delivery,
         needs: Needs,
     ) -> None:
-        self._needs = needs
+        self._needs, self._isolation = needs, IsolationCost(session.note)
         self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
@@ -183,7 +184,13 @@ class _Dispatcher:
             session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
             context = BatchContext(
-                session, writer, executor, self._occupancy, waiting.pace, Workload(specs)
+                session,
+                writer,
+                executor,
+                self._occupancy,
+                waiting.pace,
+                Workload(specs),
+                self._isolation,
             )
             total = sum(spec.steps for spec in specs) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from quorumlab.flows.benchmarks import pool, workloads
+from quorumlab.flows.benchmarks import everyday, pool, workloads
 from quorumlab.flows.benchmarks.measuring import Case
 from quorumlab.flows.benchmarks.parts import (
     draw,
@@ -61,6 +61,8 @@ class Programs:
     def cases(self) -> dict[str, Case]:
         """Return the cases by the names under which they are chosen."""
         cases = [
+            self._everyday("mesa", "batch_run"),
+            self._everyday("numpy", "pool_numpy"),
             self._sweep("sweep_300", 300),
             self._sweep("sweep_300_alone", 300, *ALONE),
             self._sweep("sweep_10000", 10_000),
@@ -98,6 +100,15 @@ class Programs:
         reference = Case(f"draw_{runs}", "s", drawing, warm_up=partial(draw, 1, 50, 20, 50))
         sample = partial(run_network, scaled(runs, self.scale), *settings, *self.overrides)
         return Case(name, "s", sample, reference, self._smallest_network(*settings))
+
+    def _everyday(self, shape: str, script: str) -> Case:
+        by_hand = partial(run_module, everyday.__name__, shape)
+        reference = Case(
+            script, "s", partial(by_hand, str(self.scale)), warm_up=partial(by_hand, "0")
+        )
+        sweep = everyday.arguments(shape, self.scale)
+        sample = partial(run_program, *sweep, *self.overrides, files=[everyday.MODELS])
+        return Case(f"everyday_{shape}", "s", sample, reference, self._tiny_shape())
 
     def _shape(self, name: str, shape: str, *settings: str) -> Case:
         script = partial(run_module, pool.__name__, shape, str(self.scale))
@@ -181,6 +192,8 @@ PARTS = (
 )
 CASES = (*PARTS, *Programs().cases().values())
 DEFAULT_NAMES = (
+    "everyday_mesa",
+    "everyday_numpy",
     "replicates_100",
     "step_100x100",
     "sweep_300",

@@ -22,7 +22,7 @@ from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.worker.loading import is_script, parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import is_script, parts_of
 from quorumlab.sim_core.network.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.text.messages import shown
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.metrics.names import PREFIX
-from quorumlab.sim_core.models.external.worker.units import (
+from quorumlab.sim_core.models.external.worker.reading.units import (
     common_factors,
     factors,
     is_known,

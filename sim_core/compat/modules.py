@@ -14,6 +14,17 @@ from quorumlab.sim_core.compat.plugins import old_base_class
 
 _NETWORK = "sim_core.network"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
+_EXTERNAL = "sim_core.models.external"
+_OF_WORKER = {
+    "calling": "adapters arguments assignments commands constants facts generators hydra_app "
+    "literals loading notebooks own_end program_lines python_model python_script "
+    "requirements seeds source spelling stepping wrappers ",
+    "reading": "agent_tables attributes collections_log collectors columns kept_tables recorders "
+    "report returned tables text units ",
+    "checkpoints": "containers global_state idle_objects obstacles pickling snapshots spatial_index "
+    "state_file written ",
+    "trials": "by_hand own_way table_sample trial ",
+}
 MOVED = {
     # The first release had no package `quorumlab`.
     "flows": ["flows.api"],
@@ -136,6 +147,15 @@ MOVED = {
     "quorumlab.sim_core.runs.priors": ["sim_core.methods.calibration.priors"],
     "quorumlab.sim_core.ledger.growth": ["tasks.history.growth"],
     # Moved after 0.4.0.
+    f"quorumlab.{_EXTERNAL}.detection.trials": [f"{_EXTERNAL}.trials.first_steps"],
+    f"quorumlab.{_EXTERNAL}.table_sizes": [f"{_EXTERNAL}.trials.table_sizes"],
+    f"quorumlab.{_EXTERNAL}.rehearsal": [f"{_EXTERNAL}.trials.rehearsal"],
+    f"quorumlab.{_EXTERNAL}.check": [f"{_EXTERNAL}.trials.check"],
+    **{
+        f"quorumlab.{_EXTERNAL}.worker.{name}": [f"{_EXTERNAL}.worker.{folder}.{name}"]
+        for folder, names in _OF_WORKER.items()
+        for name in names.split()
+    },
     "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""

@@ -75,6 +75,8 @@ class Progress:
     """Which of the files belong into the user's folder, once the ledger has the run."""
     has_started_over: bool = False
     """Whether a resumed run could not use its state, so that these are its steps from step 0."""
+    isolation_seconds: float = 0.0
+    """Time that it took to give the run a process of its own, unless the user has asked for that."""
 
 
 class Simulation(Protocol):

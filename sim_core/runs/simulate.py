@@ -88,6 +88,7 @@ class Resources:
     peak_rss_mb: float
     start_seconds: float = 0.0
     """The part of `wall_seconds` before the first step, in which the model may have been loaded."""
+    isolation_seconds: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -204,7 +205,8 @@ def simulate_replicates(
         for index, run in enumerate(specs):
             progress = advanced.popleft()  # release each early: states can be large
             cpu, rss = cpu_seconds / n_runs + progress.cpu_seconds, peak_mb + progress.rss_mb
-            used = Resources(seconds / n_runs + progress.ahead_seconds, cpu, rss, loading / n_runs)
+            wall = seconds / n_runs + progress.ahead_seconds
+            used = Resources(wall, cpu, rss, loading / n_runs, progress.isolation_seconds)
             if progress.has_started_over:
                 segment = _segment(run, progress, 0, step, first_hash(run.run_key), used)
             else:

@@ -38,6 +38,7 @@ from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
 from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
@@ -61,12 +62,14 @@ class BatchContext:
         occupancy: Occupancy,
         pace: Pace | None = None,
         workload: Workload | None = None,
+        isolation: IsolationCost | None = None,
     ) -> None:
         self.session = session
         self.writer = writer
         self.executor = executor
         self.occupancy = occupancy
         self.pace = pace or Pace()
+        self.isolation = isolation or IsolationCost(session.note)
         self.steps = 0
         """Steps that were committed."""
         self.errors: dict[str, str] = {}
@@ -233,6 +236,7 @@ class _Work:
                 item = replace(item, files={})
             spec, used = self._specs[item.run_key], item.resources
             self._session.telemetry.segment(trace, item, spec)
+            self._context.isolation.add(used)
             if not item.shared and (n_steps := item.next_step - item.first_step):
                 self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
             if item.is_last:

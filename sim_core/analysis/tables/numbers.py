@@ -10,7 +10,7 @@ from decimal import Decimal
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.models.external.worker.cell_rules import (
+from quorumlab.sim_core.models.external.worker.reading.cell_rules import (
     STATISTIC,
     TOTAL,
     UNGROUPED,

@@ -10,7 +10,7 @@ from typing import Protocol
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.versions.git import files_at_commit
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.revisions import at_commit

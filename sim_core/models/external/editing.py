@@ -14,8 +14,8 @@ from quorumlab.sim_core.models.external.edits.formats import parameter_file
 from quorumlab.sim_core.models.external.edits.python_source import PythonSource
 from quorumlab.sim_core.models.external.edits.templates import Template
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.arguments import with_values
-from quorumlab.sim_core.models.external.worker.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.calling.arguments import with_values
+from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore

@@ -14,7 +14,11 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.models.external.earlier import EARLIER
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
-from quorumlab.sim_core.models.external.worker.loading import is_script, may_be_started, parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import (
+    is_script,
+    may_be_started,
+    parts_of,
+)
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint

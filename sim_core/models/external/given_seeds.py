@@ -7,9 +7,9 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.models.external.check import seed_advice
 from quorumlab.sim_core.models.external.request import binding_of, seed_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.trials.check import seed_advice
 
 KEY = "experiment.seeds"
 

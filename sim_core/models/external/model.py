@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +14,6 @@ from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
     Hashing,
-    LookAhead,
     Placement,
     PointNames,
     Preparation,
@@ -28,7 +27,6 @@ from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
-from quorumlab.sim_core.models.external.ahead import look_ahead
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import detected, with_binding
@@ -44,7 +42,6 @@ from quorumlab.sim_core.models.external.parameters import given_parameters, miss
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.project_versions import ExternalVersions
 from quorumlab.sim_core.models.external.provenance import ExternalProvenance
-from quorumlab.sim_core.models.external.rehearsal import DryRun, notes_without_rehearsal, rehearse
 from quorumlab.sim_core.models.external.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import (
@@ -53,9 +50,14 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
-from quorumlab.sim_core.models.external.table_sizes import ExternalRecording
-from quorumlab.sim_core.models.external.worker.loading import parts_of
-from quorumlab.sim_core.models.external.worker.snapshots import FIRST_SECONDS
+from quorumlab.sim_core.models.external.trials.rehearsal import (
+    DryRun,
+    notes_without_rehearsal,
+    rehearse,
+)
+from quorumlab.sim_core.models.external.trials.table_sizes import ExternalRecording
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.models.external.worker.checkpoints.snapshots import FIRST_SECONDS
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.versions.version import Version
@@ -84,7 +86,6 @@ class External(
     Checkpointing,
     PointNames,
     Placement,
-    LookAhead,
     SeedCheck,
     Rehearsing,
     Hashing,
@@ -241,12 +242,6 @@ class External(
         """Start or resume a run."""
         (replicate,) = replicates
         return (DryRun if options.is_trial else ExternalRun)(settings, replicate, options)
-
-    def look_ahead(
-        self, upcoming: Iterable[tuple[ExternalSettings, Replicate]], poll: Callable[[], object]
-    ) -> None:
-        """Execute quick runs of a stateless function in one go."""
-        look_ahead(upcoming, poll)
 
     def rehearsal_notes(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]

@@ -122,17 +122,16 @@ class RunFolder:
                 self.delivered.pop(name, None)
         self.beginnings.clear()
 
-    def at_end(self, opened: Opened, *, may_write: bool, is_lasting: bool) -> Collected:
+    def at_end(self, opened: Opened, *, is_lasting: bool) -> Collected:
         """Return the run's outputs, and warnings about its files.
 
         `is_lasting` says that the run's process goes on to the next run, and may have files open.
         """
-        checkout, changes = self._checkout, []
+        checkout = self._checkout
         opened = opened.with_targets(checkout)
-        self._note_use(opened, checkout.read_files() if may_write else frozenset())
-        if may_write:
-            changes = checkout.changes()
-            self._host.is_clean = checkout.was_untouched
+        self._note_use(opened, checkout.read_files())
+        changes = checkout.changes()
+        self._host.is_clean = checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):
             if not self._is_dry:
                 self._inputs.record_covered(opened, self._host.written)

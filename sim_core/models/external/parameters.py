@@ -11,7 +11,11 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, nested, paths
-from quorumlab.sim_core.models.external.worker.arguments import NUMBER_KEYS, REPLACE, key_text
+from quorumlab.sim_core.models.external.worker.calling.arguments import (
+    NUMBER_KEYS,
+    REPLACE,
+    key_text,
+)
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 

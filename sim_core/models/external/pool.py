@@ -16,8 +16,10 @@ from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.signatures import signature_of
+from quorumlab.sim_core.models.external.trials.forks import Forks
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
@@ -47,11 +49,9 @@ class Host:
         """How long the process took to import the model."""
         self.cannot_resume: str | None = None
         """Why the first checkpoint has failed its proof."""
-        self.description: dict[str, Any] = {}
+        self.description: Description = {}
         """That of the last process."""
-        self.answers: dict[tuple[int, int, int], tuple[ExternalSettings, dict[str, Any]]] = {}
-        """Last responses of runs that were executed ahead; see `look_ahead`."""
-        self.n_quick, self.may_look_ahead = 0, True
+        self.forks, self.last_isolation = Forks(), ""
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
         self._isolation = settings.isolation
@@ -90,18 +90,23 @@ class Host:
         return self._process
 
     def ask(
-        self, request: dict[str, Any], poll: Callable[[], None], max_mb: float | None = None
-    ) -> Iterator[dict[str, Any]]:
+        self, request: Request, poll: Callable[[], None], max_mb: float | None = None
+    ) -> Iterator[Response]:
         """Put a request's `edits` into an unchanged copy, send it, and yield the responses.
 
         Raises:
             ModelFailed: the model has failed.
         """
+        self.process()
+        self.last_isolation = self.forks.isolation(
+            request, self.description, self.ask, self.start_seconds
+        )
         process, self.is_clean = self.process(), False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
             self.checkout.save_stamps()
-        return process.ask({k: v for k, v in request.items() if k != "edits"}, poll, max_mb)
+        sent = request | {"edits": {}, "isolation": self.last_isolation, "sent_at": time.time()}
+        return process.ask(sent, poll, max_mb)
 
     def end_process(self) -> None:
         """Stop the process and all that it has started. The next run gets a new one."""
@@ -111,7 +116,7 @@ class Host:
         """End a process that has inherited other variables than this one has now."""
         if self._inherited != dict(os.environ):
             self.end_process()
-            for known in (self._signatures, self._calls, self.answers):
+            for known in (self._signatures, self._calls):
                 known.clear()
 
     def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
@@ -187,11 +192,10 @@ class Host:
             found = process.description["libraries"]
         except ModelFailed as error:
             raise ModelFailed(self.explained(error)) from error
-        process.description |= {
-            key: self._portable(value, is_default=key == "parameters")
-            for key, value in process.description.items()
-            if key not in ("known", "words")
-        }
+        if signatures := process.description.get("signatures"):
+            process.description["signatures"] = self._portable(signatures, is_default=False)
+        if advice := process.description.get("step_advice"):
+            process.description["step_advice"] = checkout.as_original(advice)
         now = {name: found.get(name, was) for name, was in version.libraries.items()}
         if changes := library_differences(version.libraries, now):
             process.close()
@@ -282,7 +286,7 @@ def take_host(settings: ExternalSettings) -> Host:
     return _hosts.pop(host_of(settings).key)
 
 
-def described(host: Host) -> dict[str, Any]:
+def described(host: Host) -> Description:
     """Return a model's parameters, capabilities and libraries.
 
     Raises:

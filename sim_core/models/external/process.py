@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import psutil
 
@@ -25,7 +25,8 @@ from quorumlab.sim_core.errors import ModelFailed, RunFailed
 from quorumlab.sim_core.model_interface.evidence import Look
 from quorumlab.sim_core.models.external.printed import PrintedOutput
 from quorumlab.sim_core.models.external.stacks import stack_below
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
 from quorumlab.sim_core.models.external.worker.position import (
     POSITION,
     STACK,
@@ -34,7 +35,7 @@ from quorumlab.sim_core.models.external.worker.position import (
     step_counter,
 )
 from quorumlab.sim_core.models.external.worker.protocol import MAX_LINE_BYTES
-from quorumlab.sim_core.models.external.worker.text import MAX_BYTES
+from quorumlab.sim_core.models.external.worker.reading.text import MAX_BYTES
 from quorumlab.sim_core.text.messages import shortened
 
 WORKER = Path(__file__).with_name("worker") / "__main__.py"
@@ -122,7 +123,7 @@ class ModelProcess:
         return is_idle and self._growth_mb <= MAX_GROWTH_MB
 
     @cached_property
-    def description(self) -> dict[str, Any]:
+    def description(self) -> Description:
         """The model's description. Request it first: it imports the model.
 
         Raises:
@@ -133,11 +134,11 @@ class ModelProcess:
         except ModelFailed:
             self.close()  # it holds half of an import
             raise
-        return description
+        return cast("Description", description)
 
     def ask(
-        self, request: dict[str, Any], poll: Callable[[], None], max_mb: float | None = None
-    ) -> Iterator[dict[str, Any]]:
+        self, request: Request, poll: Callable[[], None], max_mb: float | None = None
+    ) -> Iterator[Response]:
         """Send a request and yield the responses, calling `poll` periodically.
 
         Closing the generator before the last response kills the process.
@@ -178,7 +179,7 @@ class ModelProcess:
             if not finished:
                 self.close()
 
-    def _without_printed_secrets(self, last: dict[str, Any]) -> dict[str, Any]:
+    def _without_printed_secrets(self, last: Any) -> Any:
         """Return a last response. The words before a printed number have become the name of a metric."""
         if not self._output.size():
             return last

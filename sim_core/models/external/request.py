@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import hashlib
 from functools import lru_cache
-from typing import Any
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
-from quorumlab.sim_core.models.external.worker.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.messages import Request
 
-Values = dict[str, Any]
 FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
 
 
@@ -73,11 +72,9 @@ def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -
     return files.contents(host.call(settings).parameters, settings.parameters, seeds, arguments)
 
 
-def prepared_request(
-    settings: ExternalSettings, replicate: Replicate, host: Host, isolation: str
-) -> Values:
+def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
     """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
-    request, binding = request_for(settings, replicate, host, isolation), binding_of(settings)
+    request, binding = request_for(settings, replicate, host), binding_of(settings)
     if edits := edited_files(settings, replicate, host):
         request |= {"edits": edits, "has_edits": True}
     if binding.kind == "script":
@@ -87,10 +84,8 @@ def prepared_request(
     return request
 
 
-def request_for(
-    settings: ExternalSettings, replicate: Replicate, host: Host, isolation: str
-) -> Values:
-    """Return the request for a run, without what concerns checkpoints and edited files."""
+def request_for(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
+    """Return the request for a run, without checkpoints and edited files."""
     binding, seeds = binding_of(settings), seeds_of(settings, replicate)
     of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
     return {
@@ -109,7 +104,10 @@ def request_for(
         "replicate": replicate.number,
         "steps": settings.simulation.steps,
         "collect": vars(settings.collect),
-        "isolation": isolation,
+        "isolation": settings.isolation,
+        "saves": False,
+        "checkpoint_every": None,
+        "resume": None,
         "has_edits": False,
         "known": None if binding.kind == "script" else host.description.get("known"),
     }

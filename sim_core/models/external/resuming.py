@@ -14,10 +14,12 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
@@ -43,7 +45,7 @@ class Saved:
     """The size and hash of what the run has found in each file that it appends to."""
     first_responses: list[Values] = field(default_factory=list)
     """For the check of the seed, if that is still to come."""
-    verdict: Values = field(default_factory=dict)
+    verdict: Details = field(default_factory=Details)
     """The result of that check."""
     parts: Parts | None = None
     """The rest of the model's part, if that is large."""
@@ -63,12 +65,12 @@ class Saved:
         return arrays if self.parts is None else LargeState(arrays, self.parts)
 
 
-def take_parts(response: Values) -> Parts | None:
+def take_parts(response: Response) -> Parts | None:
     """Take the file of a checkpoint's response, if it has one. The model waits for that."""
     return TakenFile(Path(response["file"])) if "file" in response else None
 
 
-def resume_from(response: Values) -> Values:
+def resume_from(response: Response) -> Values:
     """Return a request's `resume` for a checkpoint whose file has not been taken yet."""
     file = {"file": response["file"]} if "file" in response else {}
     return {"step": response["step"], "state": response["checkpoint"], **file}
@@ -103,7 +105,7 @@ def has_same_inputs(saved: Saved, host: Host) -> bool:
 
 
 def prove(
-    host: Host, settings: ExternalSettings, request: Values, poll: Callable[[], None]
+    host: Host, settings: ExternalSettings, request: Request, poll: Callable[[], None]
 ) -> None:
     """Resume a version's first checkpoint in a fresh process. Set `host.cannot_resume` if that fails."""
     version = host.checkout.version
@@ -113,6 +115,7 @@ def prove(
     host.is_proved = True
     try:
         with closing(Host(settings, version, host.store)) as fresh:
+            fresh.forks = host.forks
             for response in fresh.ask(request, poll):
                 if "resumed" in response:
                     break

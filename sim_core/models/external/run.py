@@ -12,6 +12,7 @@ import numpy as np
 
 from quorumlab.sim_core.errors import CheckpointMismatch, ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.evidence import (
     MAX_PRINTED_BYTES,
     Evidence,
@@ -19,10 +20,8 @@ from quorumlab.sim_core.model_interface.evidence import (
     SeparateProcess,
 )
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
-from quorumlab.sim_core.models.external.ahead import note_time, take_answer
-from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
-from quorumlab.sim_core.models.external.misread import READERS, VERSION
+from quorumlab.sim_core.models.external.misread import VERSION
 from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import Host, host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
@@ -34,12 +33,10 @@ from quorumlab.sim_core.models.external.resuming import (
     take_parts,
     unpacked,
 )
-from quorumlab.sim_core.models.external.settings import (
-    ExternalSettings,
-    isolation_of,
-)
+from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.steps import Steps, by_name
-from quorumlab.sim_core.records.stored import EMPTY, LAST_COLLECTED, TABLES
+from quorumlab.sim_core.models.external.trials.check import Check
+from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.versions.manifest import Opened
@@ -104,7 +101,6 @@ class ExternalRun(SeparateProcess):
         self._call = self._host.call(settings)
         naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
         self._folder = RunFolder(self._host, naming, self._saved, settings.inputs, is_dry=is_dry)
-        self._isolation = isolation_of(settings, self._host.description)
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings
         self._saves = not is_dry and self._can_save()
@@ -113,8 +109,7 @@ class ExternalRun(SeparateProcess):
         is_checked = is_checked and settings.check_seed
         self._check = Check(settings, replicate, self._host, earlier) if is_checked else None
         self._began, self._has_asked = time.monotonic(), False
-        self._answer = take_answer(self._host, settings, replicate)
-        self._responses = self._run() if self._answer is None else iter([self._answer])
+        self._responses = self._run()
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
@@ -125,7 +120,7 @@ class ExternalRun(SeparateProcess):
         del to_step
         self._after_step, horizon = after_step, self._settings.simulation.steps
         tables: list[Steps] = []
-        saved, done = None, Values()
+        saved, done = None, Response()
         for response in self._responses:
             if self._check is not None:
                 self._check.note(response)
@@ -151,8 +146,6 @@ class ExternalRun(SeparateProcess):
         series = {
             stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
         }
-        ahead_seconds = done.get("wall_seconds", 0.0)
-        note_time(self._host, ahead_seconds or time.monotonic() - self._began)
         details, collected = self._finish(done)
         if saved is not None:
             delivered = dict(self._folder.delivered)
@@ -163,7 +156,8 @@ class ExternalRun(SeparateProcess):
                 state=None if saved is None else saved.arrays(),
                 metrics=by_name(tables, self._first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
-                ahead_seconds=ahead_seconds,
+                isolation_seconds=done.get("isolation_seconds", 0.0)
+                * (not self._settings.isolation),
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
                 files=collected.files,
@@ -200,15 +194,23 @@ class ExternalRun(SeparateProcess):
             self._warnings.append(Doubt("no-checkpoints", text, ("checkpoint.every",)))
         return can_save and wanted is not False
 
-    def _run(self) -> Generator[Values]:
+    def _run(self) -> Generator[Response]:
+        """Yield the run's responses. If its fork crashes, a new interpreter may start it over."""
+        try:
+            yield from self._from(self._saved)
+        except ModelFailed as error:
+            if not self._host.forks.give_up_after(error):
+                raise
+            yield from self._from(Saved())
+
+    def _from(self, saved: Saved) -> Generator[Response]:
         """Yield the responses after the checkpoint. If that does not hold, start over."""
-        saved = self._saved
         saves = self._saves and self._host.cannot_resume is None
         if saved.step and self._settings.checkpoints is not False:
             is_program = self._binding.kind == "program"
             try:
                 with unpacked(saved, self._host) as resume:
-                    responses = self._ask(self._request(self._isolation, resume, saves=saves))
+                    responses = self._ask(self._request(resume, saves=saves))
                     first = next(responses)  # a class has repeated the recorded steps by then
             except (ModelFailed, CheckpointMismatch) as error:
                 if is_program and isinstance(error, ModelFailed):
@@ -223,9 +225,9 @@ class ExternalRun(SeparateProcess):
                 return
         self._folder.start_over()
         self._first = self._step = 0
-        yield from self._ask(self._request(self._isolation, saves=saves))
+        yield from self._ask(self._request(saves=saves))
 
-    def _save(self, response: Values) -> Saved | None:
+    def _save(self, response: Response) -> Saved | None:
         """Return a checkpoint with all else that the run needs later, or None if it is of no use."""
         saved = Saved(
             response["step"], response["checkpoint"], self._results, verdict=self._verdict
@@ -233,7 +235,7 @@ class ExternalRun(SeparateProcess):
         is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
         is_due = is_cheap or not self._options.times_checkpoints
         if is_due and self._binding.kind != "program":
-            request = self._request(self._isolation, resume_from(response)) | {"steps": saved.step}
+            request = self._request(resume_from(response)) | {"steps": saved.step}
             prove(self._host, self._settings, request, lambda: self._after_step(self._step))
         parts = take_parts(response)
         if self._host.cannot_resume is not None:
@@ -249,16 +251,17 @@ class ExternalRun(SeparateProcess):
             first_responses=self._check.steps[:KEPT_RESPONSES] if self._check else [],
         )
 
-    def _finish(self, done: Values) -> tuple[Values, Collected]:
+    def _finish(self, done: Response) -> tuple[Details, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
         opened = Opened(**done["opened"])
         unread = [] if self._saved.step else self._host.checkout.unread_edits(opened.read)
         is_lasting = self._binding.kind == "program" or "holds_files" in done
-        collected = self._folder.at_end(
-            opened, may_write=self._answer is None, is_lasting=is_lasting
-        )
-        details: Values = {"seed": self._seed, "used": self._folder.used}
-        details |= {key: done[key] for key in ("source", "mesa_seed") if done.get(key) is not None}
+        collected = self._folder.at_end(opened, is_lasting=is_lasting)
+        details: Details = {"seed": self._seed, "used": self._folder.used}
+        if source := done.get("source"):
+            details["source"] = source
+        if (mesa_seed := done.get("mesa_seed")) is not None:
+            details["mesa_seed"] = mesa_seed
         if self._call.doubts:
             details["doubts"] = {key: each.to_json() for key, each in self._call.doubts.items()}
         if units := done.get("units"):
@@ -268,18 +271,20 @@ class ExternalRun(SeparateProcess):
         outputs = collected.outputs.entries if collected.outputs else ()
         if appended := [output.name for output in outputs if output.kind == "appended"]:
             details["appended"] = appended
-        if not self._answer and (printed := self._process.printed(MAX_PRINTED_BYTES)):
+        if printed := self._process.printed(MAX_PRINTED_BYTES):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
         if records := done.pop("records", None):
             aside = self._host.checkout.own_folder
-            details[TABLES] = collected.add_records(records, self._replicate.number, aside)
+            details["tables"] = collected.add_records(records, self._replicate.number, aside)
         if records or self._settings.collect.file:
-            details[READERS] = VERSION
-        if earlier := done.get(LAST_COLLECTED):
-            details[LAST_COLLECTED] = {stored_name(name): value for name, value in earlier.items()}
-        if EMPTY in done:
-            details[EMPTY] = done[EMPTY]
+            details["readers"] = VERSION
+        if earlier := done.get("last_collected"):
+            details["last_collected"] = {
+                stored_name(name): value for name, value in earlier.items()
+            }
+        if "empty_tables" in done:
+            details["empty_tables"] = done["empty_tables"]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if unread:
             warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
@@ -302,19 +307,17 @@ class ExternalRun(SeparateProcess):
         stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
         return details | {"warnings": stored} if stored else details, collected
 
-    def _request(
-        self, isolation: str, resume: Values | None = None, *, saves: bool = False
-    ) -> Values:
+    def _request(self, resume: Values | None = None, *, saves: bool = False) -> Request:
         options = self._options
         by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
         every = by_default if options.times_checkpoints else options.checkpoint_every
-        return prepared_request(self._settings, self._replicate, self._host, isolation) | {
+        return prepared_request(self._settings, self._replicate, self._host) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "resume": resume,
         }
 
-    def _ask(self, request: Values) -> Generator[Values]:
+    def _ask(self, request: Request) -> Generator[Response]:
         """Send a request and yield the model's responses."""
         self._process = self._host.process()
 
@@ -330,7 +333,7 @@ class ExternalRun(SeparateProcess):
             values = {**shown, "seed": self._seed}
             problem = self._host.explained(error)
             given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
-            lines = ["", given, *self._ways_out(problem, request["isolation"])]
+            lines = ["", given, *self._ways_out(problem, self._host.last_isolation)]
             raise ModelFailed(problem, advice="\n  ".join(lines)) from error
 
     def _ways_out(self, error: str, isolation: str) -> Iterator[str]:
@@ -350,5 +353,5 @@ class ExternalRun(SeparateProcess):
             yield "If a library does not survive a fork, set isolation=process"
 
 
-def _results(response: Values) -> dict[str, float]:
+def _results(response: Response) -> dict[str, float]:
     return {stored_name(name): value for name, value in response["metrics"].items()}

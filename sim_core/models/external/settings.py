@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, ClassVar, Literal
 
 from pydantic import AfterValidator, Field, JsonValue, model_validator
 
@@ -12,7 +12,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.models.external.variables import HydraSection
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
 
 DEFAULT_STEPS = 100
@@ -101,8 +101,7 @@ class ExternalSettings(ModelSettings):
     collect: CollectSection = CollectSection()
     isolation: Literal["fork", "process", "none"] | None = None
     """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
-    earlier runs. Defaults to `fork`, to `process` if the import starts threads or holds sockets or locks, and to `none` for a
-    function that provably keeps no state."""
+    earlier runs. Defaults to `fork`, and to `process` if the import starts threads or holds sockets or locks."""
     checkpoints: bool | None = None
     """Whether runs are saved, so that they can resume. Defaults to true for a class with `step()`."""
     inputs: Texts = ()
@@ -158,20 +157,3 @@ def name_of(program: str) -> str:
     """
     parts = parts_of(program)
     return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"
-
-
-def isolation_of(settings: ExternalSettings, description: dict[str, Any]) -> str:
-    """Return where the runs of a model start."""
-    if settings.isolation is not None:
-        return settings.isolation
-    has_edits = settings.parameter_file or settings.templates
-    if description.get("is_stateless") and not settings.classes and not has_edits:
-        return "none"
-    return fork_or_process(settings, description)
-
-
-def fork_or_process(settings: ExternalSettings, description: dict[str, Any]) -> str:
-    """Return where something starts that must leave no trace in later runs."""
-    if settings.isolation in ("fork", "process"):
-        return settings.isolation
-    return "process" if description.get("obstacle_to_fork") else "fork"

@@ -10,15 +10,19 @@ from collections.abc import Iterator
 from typing import Any
 
 from quorumlab.sim_core.models.external.editing import EditedFiles
+from quorumlab.sim_core.models.external.worker.messages import Description
 
 Values = dict[str, Any]
 
 
-def signature_of(description: Values, kind: str, method: str, files: EditedFiles) -> Values:
+def signature_of(description: Description, kind: str, method: str, files: EditedFiles) -> Values:
     """Return all parameters of a model. Those `of_files` go into files only."""
     if kind == "command":
         fields = description.get("fields", [])
-        own = {"needed": fields, "unlike_seeds": [name for name in fields if name != "seed"]}
+        own: Values = {
+            "needed": fields,
+            "unlike_seeds": [name for name in fields if name != "seed"],
+        }
     elif kind in ("program", "script"):
         own = {"takes_any": kind == "program"}
     else:
@@ -48,7 +52,7 @@ def signature_of(description: Values, kind: str, method: str, files: EditedFiles
     return found
 
 
-def _is_read_at_import(description: Values, files: EditedFiles) -> bool:
+def _is_read_at_import(description: Description, files: EditedFiles) -> bool:
     read = description["opened"]["read"] if "signatures" in description else ()
     return any(path.endswith(f"/{name}") for path in read for name in files.originals)
 

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.metrics.names import stored_name
-
-Values = dict[str, Any]
+from quorumlab.sim_core.models.external.worker.messages import Response
 
 
 class Steps(NamedTuple):
@@ -24,7 +23,7 @@ class Steps(NamedTuple):
     """`[n_steps, n_names]`"""
 
     @classmethod
-    def of(cls, response: Values, step: int) -> Steps:
+    def of(cls, response: Response, step: int) -> Steps:
         """Return the steps of a response with metrics."""
         metrics = response["metrics"]
         values = np.array([list(metrics.values())], dtype=np.float64)
@@ -34,7 +33,7 @@ class Steps(NamedTuple):
         return cls(step, list(metrics), values)
 
 
-def one_by_one(responses: Iterable[Values]) -> Iterator[Values]:
+def one_by_one(responses: Iterable[Response]) -> Iterator[Response]:
     """Yield the responses, with one for each step."""
     for response in responses:
         if "earlier" not in response:

@@ -16,13 +16,9 @@ from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.models.external.outputs import MAX_ENDS
-from quorumlab.sim_core.models.external.worker import (
-    kept_tables,
-    protocol,
-    report,
-    state_file,
-    text,
-)
+from quorumlab.sim_core.models.external.worker import protocol
+from quorumlab.sim_core.models.external.worker.checkpoints import state_file
+from quorumlab.sim_core.models.external.worker.reading import kept_tables, report, text
 from quorumlab.sim_core.models.network import dry_run, model
 from quorumlab.sim_core.network.settings import SimulationConfig
 from quorumlab.sim_core.network.settings.traffic import TableTraffic

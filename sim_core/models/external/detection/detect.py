@@ -14,7 +14,6 @@ from quorumlab.sim_core.models.external.binding import (
     warning_fields,
 )
 from quorumlab.sim_core.models.external.detection.seeds import SeedGuess
-from quorumlab.sim_core.models.external.detection.trials import trial_of
 from quorumlab.sim_core.models.external.parameters import recorded
 from quorumlab.sim_core.models.external.pool import Host, described
 from quorumlab.sim_core.models.external.settings import (
@@ -23,6 +22,8 @@ from quorumlab.sim_core.models.external.settings import (
     Seeding,
     name_of,
 )
+from quorumlab.sim_core.models.external.trials.first_steps import trial_of
+from quorumlab.sim_core.models.external.worker.messages import Description
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
@@ -198,13 +199,13 @@ def _may_name_arrays(settings: ExternalSettings, host: Host) -> bool:
     return bool(own) and "numpy" in host.checkout.version.modules
 
 
-def _can_end(stop_when: str | None, description: Values, trial: Trial) -> bool:
+def _can_end(stop_when: str | None, description: Description, trial: Trial) -> bool:
     if stop_when in (None, "not running"):  # `init` writes the latter for every Mesa model
         return bool(description["can_end"] or trial.can_end)
     return stop_when != "never"
 
 
-def _expect_callable_step(settings: ExternalSettings, description: Values) -> None:
+def _expect_callable_step(settings: ExternalSettings, description: Description) -> None:
     if description["is_scheduled"] and (names := description["signatures"]["step"]["of_step"]):
         raise ConfigurationError(
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
@@ -252,7 +253,7 @@ def _steps(
     return steps or own or DEFAULT_STEPS
 
 
-def _seeding(kind: Kind, description: Values, *, has_parameter: bool) -> Seeding:
+def _seeding(kind: Kind, description: Description, *, has_parameter: bool) -> Seeding:
     """Return whether a model may have generators that need seeds of their own."""
     if kind in ("command", "program"):  # it seeds itself
         return "single"

@@ -7,7 +7,7 @@ import re
 from collections.abc import Container, Mapping
 from typing import Any
 
-from quorumlab.sim_core.models.external.worker.arguments import is_plain, key_text
+from quorumlab.sim_core.models.external.worker.calling.arguments import is_plain, key_text
 from quorumlab.sim_core.text.messages import without_logins
 
 Path = tuple[str, ...]

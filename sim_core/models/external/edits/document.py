@@ -9,7 +9,7 @@ from typing import Any
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.edits.defaults import Path, Values, split
 from quorumlab.sim_core.models.external.edits.text import Text
-from quorumlab.sim_core.models.external.worker.arguments import (
+from quorumlab.sim_core.models.external.worker.calling.arguments import (
     NUMBER_KEYS,
     REPLACE,
     converted,

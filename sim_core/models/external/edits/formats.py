@@ -15,7 +15,7 @@ from quorumlab.sim_core.models.external.edits.json_file import JsonFile
 from quorumlab.sim_core.models.external.edits.python_source import PythonSource
 from quorumlab.sim_core.models.external.edits.toml_file import TomlFile
 from quorumlab.sim_core.models.external.edits.yaml_file import YamlFile
-from quorumlab.sim_core.models.external.worker.constants import find_constants
+from quorumlab.sim_core.models.external.worker.calling.constants import find_constants
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 
 

@@ -10,8 +10,8 @@ from typing import Any
 from quorumlab.sim_core.models.external.edits.defaults import Path, Values
 from quorumlab.sim_core.models.external.edits.document import Document, Edits, is_same
 from quorumlab.sim_core.models.external.edits.text import Text, spliced
-from quorumlab.sim_core.models.external.worker.arguments import REPLACE, converted, key_text
-from quorumlab.sim_core.models.external.worker.literals import Parsed, items_of
+from quorumlab.sim_core.models.external.worker.calling.arguments import REPLACE, converted, key_text
+from quorumlab.sim_core.models.external.worker.calling.literals import Parsed, items_of
 
 COMPUTED = object()
 

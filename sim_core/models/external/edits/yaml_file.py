@@ -18,7 +18,7 @@ from quorumlab.sim_core.models.external.edits.document import (
     unreadable,
 )
 from quorumlab.sim_core.models.external.edits.text import decoded, spliced
-from quorumlab.sim_core.models.external.worker.arguments import key_text
+from quorumlab.sim_core.models.external.worker.calling.arguments import key_text
 
 STANDARD = "tag:yaml.org,2002:"
 MERGE, TUPLE = f"{STANDARD}merge", f"{STANDARD}python/tuple"

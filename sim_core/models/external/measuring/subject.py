@@ -11,6 +11,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.metrics.names import own_name
+from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.models.external.measuring.script import MeasuredMain
 from quorumlab.sim_core.models.external.outputs import Collected
@@ -21,11 +22,10 @@ from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, spelling, written
 from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
-    fork_or_process,
-    isolation_of,
     name_of,
 )
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.models.external.worker.startup._quorumlab_use import PATH
 from quorumlab.sim_core.runs.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -49,16 +49,10 @@ class _UnrecordedRun(ExternalRun):
     written_outside: Sequence[str] = ()
     read_outside: Sequence[str] = ()
 
-    def _request(
-        self, isolation: str, resume: Values | None = None, *, saves: bool = False
-    ) -> Values:
-        if self.is_protected:  # the protection lasts as long as its process
-            isolation = fork_or_process(self._settings, self._host.description)
-        return super()._request(isolation, resume, saves=saves) | {
-            "is_protected": self.is_protected
-        }
+    def _request(self, resume: Values | None = None, *, saves: bool = False) -> Request:
+        return super()._request(resume, saves=saves) | {"is_protected": self.is_protected}
 
-    def _finish(self, done: Values) -> tuple[Values, Collected]:
+    def _finish(self, done: Response) -> tuple[Details, Collected]:
         checkout, paths = self._host.checkout, map(Path, done["opened"]["written"])
         outside = (checkout.original(path) for path in paths if not checkout.is_private(path))
         self.written_outside = sorted(str(path) for path in outside if path.is_file())
@@ -118,7 +112,7 @@ class Subject:
     @property
     def shares_process(self) -> bool:
         """Whether the runs of an experiment follow each other in one process, and warm up once."""
-        return isolation_of(self.settings, self.host.description) == "none"
+        return self.settings.isolation == "none"
 
     @property
     def can_run_twice(self) -> bool:
@@ -218,18 +212,16 @@ class Subject:
             self._scripts[number] = written(main)
         return self._scripts[number]
 
-    def request(self, number: int) -> Values:
+    def request(self, number: int) -> Request:
         """Return the request for a run to the model's process."""
-        settings, replicate = self._run(number)
-        isolation = fork_or_process(settings, self.host.description)
-        return prepared_request(settings, replicate, self.host, isolation)
+        return prepared_request(*self._run(number), self.host)
 
     def _run(self, number: int) -> tuple[ExternalSettings, Replicate]:
         spec = self.runs[number % len(self.runs)].resolved()
         assert isinstance(spec.config, ExternalSettings)
         return spec.config, Replicate(spec.seed, spec.replicate)
 
-    def _ask(self, request: Values) -> list[Values]:
+    def _ask(self, request: Request) -> list[Response]:
         try:
             return list(self.host.ask(request, self._limit(SLOWDOWN), self.runs[0].memory_mb))
         except (ModelFailed, RunTimeout) as error:

@@ -19,9 +19,9 @@ from quorumlab.sim_core.models.external.script.parts import (
     seeding,
     starting,
 )
-from quorumlab.sim_core.models.external.worker import (
+from quorumlab.sim_core.models.external.worker import protocol
+from quorumlab.sim_core.models.external.worker.reading import (
     cell_rules,
-    protocol,
     report,
     tables,
     text,

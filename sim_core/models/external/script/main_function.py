@@ -10,10 +10,11 @@ from typing import Any
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.commands import command_of
-from quorumlab.sim_core.models.external.worker.generators import derived_seed
-from quorumlab.sim_core.models.external.worker.program_lines import REQUEST_KEYS
-from quorumlab.sim_core.models.external.worker.seeds import PLAIN
+from quorumlab.sim_core.models.external.worker.calling.commands import command_of
+from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.calling.program_lines import REQUEST_KEYS
+from quorumlab.sim_core.models.external.worker.calling.seeds import PLAIN
+from quorumlab.sim_core.models.external.worker.messages import Request
 
 Values = dict[str, Any]
 Lines = Iterator[str]
@@ -45,7 +46,7 @@ class MainFunction:
 
     settings: ExternalSettings
     host: Host
-    request: Values
+    request: Request
     spelled: Values
     found: Found
     steps: int

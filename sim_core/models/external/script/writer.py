@@ -20,8 +20,9 @@ from quorumlab.sim_core.models.external.request import (
 )
 from quorumlab.sim_core.models.external.script.assembly import assembled, taken_names
 from quorumlab.sim_core.models.external.script.main_function import Found, MainFunction
-from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
-from quorumlab.sim_core.models.external.worker.generators import derived_seed
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.messages import Request, Response
 
 Values = dict[str, Any]
 Lines = Iterator[str]
@@ -38,7 +39,7 @@ def script_of(
     replicate: Replicate,
     host: Host,
     found: Found,
-    ask: Callable[[Values], Iterable[Values]],
+    ask: Callable[[Request], Iterable[Response]],
     *,
     steps: int,
     is_for_user: bool = False,
@@ -50,20 +51,18 @@ def script_of(
     Raises:
         ModelFailed: the model cannot be imported, or an argument cannot be written down.
     """
-    request = prepared_request(
-        settings, replicate, host, fork_or_process(settings, host.description)
-    )
+    request = prepared_request(settings, replicate, host)
     writer = MainFunction(settings, host, request, spelling(request, ask), found, steps)
     variables = _variables(settings, is_inherited=not is_for_user)
     return written(writer, [*variables, *_edits(settings, replicate, host)])
 
 
-def spelling(request: Values, ask: Callable[[Values], Iterable[Values]]) -> Values:
+def spelling(request: Request, ask: Callable[[Request], Iterable[Response]]) -> Values:
     """Return the imports and arguments of a run as code, if its model is called from Python."""
     if request["binding"]["kind"] in ("script", "command", "program"):
         return {}
     (spelled,) = ask(request | {"task": "spell", "taken": taken_names()})
-    return spelled
+    return spelled["found"]
 
 
 def written(writer: MainFunction, first_lines: Sequence[str] = ()) -> str:

@@ -32,13 +32,19 @@ def sockets() -> set[str]:
 
 
 @unnoticed()
+def has_proc() -> bool:
+    """Return whether the system shows this process's locks and threads, as Linux does."""
+    try:
+        return bool(_read(Path("/proc/self/stat")))
+    except OSError:
+        return False
+
+
+@unnoticed()
 def obstacle_to_fork(sockets_before: set[str]) -> str | None:
     """Return why runs cannot start in a fork of this process, or None if they can."""
-    try:
-        if _holds_lock():
-            return "its import locks a file"
-    except FileNotFoundError:  # macOS, whose own libraries do not survive a fork either
-        return "this system cannot tell whether a fork is safe"
+    if has_proc() and _holds_lock():
+        return "its import locks a file"
     if sockets() - sockets_before:
         return "its import opens a socket"
     if _has_gpu_library():
@@ -56,10 +62,12 @@ def _has_gpu_library() -> bool:
     """Return whether one is loaded, without asking it for a device: that alone would spoil a fork."""
     build = getattr(sys.modules.get("torch"), "version", None)
     is_for_gpus = getattr(build, "cuda", None) or getattr(build, "hip", None)
-    return bool(is_for_gpus) or "/libcuda.so" in _read(Path("/proc/self/maps"))
+    return bool(is_for_gpus) or (has_proc() and "/libcuda.so" in _read(Path("/proc/self/maps")))
 
 
 def _n_threads() -> int:
+    if not has_proc():  # those of compiled code are left to the trial
+        return len(sys._current_frames())  # noqa: SLF001
     names = []
     for task in Path("/proc/self/task").iterdir():
         with suppress(OSError):  # it has just ended

@@ -7,14 +7,14 @@ import time
 from array import array
 from collections.abc import Iterable, Iterator
 
+from .messages import Response
 from .position import note_step
-from .protocol import Values
 
 GATHERING_SECONDS = 0.1
 STEP = {"step", "metrics"}
 
 
-def gathered(responses: Iterable[Values]) -> Iterator[Values]:
+def gathered(responses: Iterable[Response]) -> Iterator[Response]:
     """Yield the responses, with consecutive steps that have the same metrics as one.
 
     That is the last of them. Its `earlier` has the values of the others, step by step, as doubles
@@ -24,7 +24,7 @@ def gathered(responses: Iterable[Values]) -> Iterator[Values]:
     >>> list(gathered(steps))[1:]
     [{'step': 3, 'metrics': {'x': 0.0}, 'earlier': 'AAAAAAAAAAA='}]
     """
-    held: Values = {}
+    held: Response = {}
     earlier, due = array("d"), 0.0
     for response in responses:
         if "step" in response:
@@ -42,15 +42,15 @@ def gathered(responses: Iterable[Values]) -> Iterator[Values]:
         yield _with_earlier(held, earlier)
 
 
-def _follows(response: Values, held: Values) -> bool:
+def _follows(response: Response, held: Response) -> bool:
     is_next = response["step"] == held["step"] + 1
     return is_next and list(response["metrics"]) == list(held["metrics"])
 
 
-def _with_earlier(response: Values, earlier: array[float]) -> Values:
+def _with_earlier(response: Response, earlier: array[float]) -> Response:
     """Move the gathered values into a response."""
     if not earlier:
         return response
     text = binascii.b2a_base64(earlier, newline=False).decode("ascii")
     del earlier[:]
-    return dict(response, earlier=text)
+    return response | {"earlier": text}

@@ -18,9 +18,10 @@ import tempfile
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import IO, NoReturn
+from typing import IO, NoReturn, cast
 
 from . import opened
+from .calling.loading import ImportedTwice
 from .ending import (
     THREAD_STOPPED,
     Files,
@@ -32,9 +33,9 @@ from .ending import (
     wait_for_threads,
 )
 from .libraries import copy, import_from_copy
-from .loading import ImportedTwice
+from .messages import Request, Response
 from .position import share_position
-from .protocol import PRINTED, WORKER, Values, format_error
+from .protocol import PRINTED, WORKER, format_error
 from .target import Target
 from .watcher import exit_like, start_watcher
 
@@ -44,7 +45,6 @@ OWN_FILES = 4
 """Standard output and error, which go to a file, and the two of `position`."""
 ONCE, UNLOADED = "--once", "--unloaded"
 """Modes of a worker that has replaced another: it answers one request, or never imports the model."""
-SEVERAL_SECONDS = 0.25
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
@@ -63,9 +63,7 @@ def main(target: str, mode: str = "") -> None:
         request = json.loads(line)
         if mode == ONCE:
             answer_and_exit(model, request, responses, files_being_written())
-        if "several" in request:
-            send(responses, answer_several(model, request["several"], responses))
-        elif not request:
+        if not request:
             description = answer_and_stay(model, request, responses)
             if copy().get("isolation") == "process" or (
                 description.get("obstacle_to_fork") and not copy().get("isolation")
@@ -86,7 +84,7 @@ def prepare_forks() -> Files:
     return files_being_written()
 
 
-def isolate(model: Target, request: Values, responses: IO[bytes], inherited: Files) -> None:
+def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Files) -> None:
     """Answer in a child process. If that dies, die in the same way, for the engine to report."""
     child = os.fork()
     if child == 0:
@@ -106,7 +104,7 @@ def isolate(model: Target, request: Values, responses: IO[bytes], inherited: Fil
         exit_like(status)
 
 
-def become_fresh_interpreter(model: Target, request: Values, responses: IO[bytes]) -> NoReturn:
+def become_fresh_interpreter(model: Target, request: Request, responses: IO[bytes]) -> NoReturn:
     """Replace this process by a new worker that answers one request."""
     with tempfile.TemporaryFile() as file:
         send(file, request)
@@ -127,7 +125,7 @@ def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mod
 
 
 def answer_and_exit(
-    model: Target, request: Values, responses: IO[bytes], before: Files
+    model: Target, request: Request, responses: IO[bytes], before: Files
 ) -> NoReturn:
     """Answer, and end as the model's own program would.
 
@@ -149,7 +147,7 @@ def answer_and_exit(
     sys.exit(ALMOST_ANSWERED)
 
 
-def answer_and_stay(model: Target, request: Values, responses: IO[bytes]) -> Values:
+def answer_and_stay(model: Target, request: Request, responses: IO[bytes]) -> Response:
     """Answer in this process, which later runs use too. Return the last response."""
     of_import = set(opened.written)
     last = answer(model, request, responses)
@@ -164,32 +162,25 @@ def answer_and_stay(model: Target, request: Values, responses: IO[bytes]) -> Val
     return last
 
 
-def answer(model: Target, request: Values, responses: IO[bytes]) -> Values:
+def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
     """Send all responses to a request but the last, and return that."""
-    used, last = cpu_seconds(), {}
+    used, last = cpu_seconds(), Response()
     opened.begin()
     try:
-        for last in model.execute(request) if request else [dict(model.describe(), done=True)]:
+        for last in (
+            model.execute(request)
+            if request
+            else [cast("Response", dict(model.describe(), done=True))]
+        ):
             if "done" not in last and "error" not in last:
                 send(responses, last)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
         return {"error": format_error(error)}
     rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
-    return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb, opened=opened.report())
+    return last | {"cpu_seconds": cpu_seconds() - used, "rss_mb": rss_mb, "opened": opened.report()}
 
 
-def answer_several(model: Target, requests: list[Values], responses: IO[bytes]) -> Values:
-    """Return the answers to the first requests: up to an error, or for as long as they are quick."""
-    answers, end = [], time.monotonic() + SEVERAL_SECONDS
-    for request in requests:
-        began = time.monotonic()
-        if began > end or "error" in (last := answer(model, request, responses)):
-            break
-        answers.append(dict(last, wall_seconds=time.monotonic() - began))
-    return {"done": True, "answers": answers}
-
-
-def send(stream: IO[bytes], message: Values, end: bytes = b"\n") -> None:
+def send(stream: IO[bytes], message: Request | Response, end: bytes = b"\n") -> None:
     """Write one line of JSON. NaN and infinities are written as Python reads them."""
     stream.write(json.dumps(message).encode() + end)
     stream.flush()

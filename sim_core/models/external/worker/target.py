@@ -7,15 +7,16 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .by_hand import run_script
-from .loading import is_script, may_be_started, parts_of
-from .protocol import Unusable, Values
-from .python_model import PythonModel
-from .trial import protect_shared_files
+from .calling.loading import is_script, may_be_started, parts_of
+from .calling.python_model import PythonModel
+from .messages import Description, Request, Response
+from .protocol import Unusable
+from .trials.by_hand import run_script
+from .trials.trial import protect_shared_files
 
 if TYPE_CHECKING:
-    from .commands import Command, Program
-    from .python_script import PythonScript
+    from .calling.commands import Command, Program
+    from .calling.python_script import PythonScript
 
 
 class Target:
@@ -27,17 +28,20 @@ class Target:
         if parts_of(text) is not None:
             self.python = PythonModel(text)
         elif is_script(text) and Path(text).is_file():
-            from .python_script import PythonScript  # other models start sooner without it
+            from .calling.python_script import PythonScript  # other models start sooner without it
 
             self.python = PythonScript(text)
 
     @cached_property
     def _commands(self) -> tuple[Command, Program]:
-        from .commands import Command, Program  # it imports `threading`, which slows every fork
+        from .calling.commands import (  # it imports `threading`, which slows every fork
+            Command,
+            Program,
+        )
 
         return Command(self.text), Program(self.text)
 
-    def describe(self) -> Values:
+    def describe(self) -> Description:
         """Return the facts from which the engine chooses the binding."""
         if isinstance(self.python, PythonModel):
             return self.python.describe()
@@ -46,20 +50,20 @@ class Target:
         if not may_be_started(self.text, self.folder):
             return self.python.describe(may_import=True)
         try:
-            return dict(self.python.describe(may_import=False), may_be_started=True)
+            return self.python.describe(may_import=False) | {"may_be_started": True}
         except (SyntaxError, Unusable):  # its first line may name another Python
             return self._commands[0].describe()
 
-    def is_python(self, request: Values) -> bool:
+    def is_python(self, request: Request) -> bool:
         """Return whether a request runs the user's code in the worker's own process."""
         return request["binding"]["kind"] not in ("command", "program")
 
-    def expect(self, request: Values) -> None:
+    def expect(self, request: Request) -> None:
         """Prepare what the fork for a request needs."""
         if isinstance(self.python, PythonModel):
             self.python.expect(request)
 
-    def execute(self, request: Values) -> Iterator[Values]:
+    def execute(self, request: Request) -> Iterator[Response]:
         """Yield the responses to a request, as its binding says."""
         if request["task"] == "script":
             return run_script(request["script"], self.folder)

@@ -3,7 +3,7 @@
 import pytest
 
 from quorumlab.sim_core.analysis.run_warnings import run_doubts, run_warnings
-from quorumlab.sim_core.models.external.worker.report import Report
+from quorumlab.sim_core.models.external.worker.reading.report import Report
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.statistics.run_records import record
 

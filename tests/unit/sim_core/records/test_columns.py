@@ -15,8 +15,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorumlab.sim_core.models.external.worker.kept_tables import Table, keep, tables_in
-from quorumlab.sim_core.models.external.worker.report import Report
+from quorumlab.sim_core.models.external.worker.reading.kept_tables import Table, keep, tables_in
+from quorumlab.sim_core.models.external.worker.reading.report import Report
 from quorumlab.sim_core.records.arrow import as_parquet, table_hash, table_of
 from quorumlab.sim_core.records.schemas import common_schema, conformed
 

@@ -18,7 +18,7 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from quorumlab.sim_core.models.external.worker.text import parse_file, parse_printed
+from quorumlab.sim_core.models.external.worker.reading.text import parse_file, parse_printed
 
 
 def report(names: list[str], *places: Any, length: int | None = None) -> None:

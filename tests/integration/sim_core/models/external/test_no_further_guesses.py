@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from packaging.version import Version
 
-from quorumlab.sim_core.models.external.detection import trials
+from quorumlab.sim_core.models.external.trials import first_steps as trials
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, shared_project
 from tests.support.own_models.misleading_models import UNCHECKED

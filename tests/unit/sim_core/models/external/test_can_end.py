@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from quorumlab.sim_core.models.external.worker import own_end
+from quorumlab.sim_core.models.external.worker.calling import own_end
 
 
 def method(line, owner="Model"):

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.models.external.worker.constants import find_constants
+from quorumlab.sim_core.models.external.worker.calling.constants import find_constants
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.models.external.worker.notebooks import python_of
+from quorumlab.sim_core.models.external.worker.calling.notebooks import python_of
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 
 

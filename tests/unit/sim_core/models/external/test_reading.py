@@ -8,10 +8,14 @@ import pandas as pd
 import pytest
 
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
-from quorumlab.sim_core.models.external.worker.report import Report
-from quorumlab.sim_core.models.external.worker.returned import metrics_of, unpacked
-from quorumlab.sim_core.models.external.worker.text import ResultFile, parse_file, parse_printed
-from quorumlab.sim_core.models.external.worker.units import factors
+from quorumlab.sim_core.models.external.worker.reading.report import Report
+from quorumlab.sim_core.models.external.worker.reading.returned import metrics_of, unpacked
+from quorumlab.sim_core.models.external.worker.reading.text import (
+    ResultFile,
+    parse_file,
+    parse_printed,
+)
+from quorumlab.sim_core.models.external.worker.reading.units import factors
 
 DAYS, ILL = [1, 2, 3], [0.5, 30, 7]
 BY_POSITION, BY_NAME = {"result.0": DAYS, "result.1": ILL}, {"day": DAYS, "ill": ILL}

@@ -14,8 +14,8 @@ from collections import OrderedDict
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.models.external.worker.obstacles import Obstacle
-from quorumlab.sim_core.models.external.worker.snapshots import Schedule
+from quorumlab.sim_core.models.external.worker.checkpoints.obstacles import Obstacle
+from quorumlab.sim_core.models.external.worker.checkpoints.snapshots import Schedule
 from tests.support.own_models.pickles import dumps, loads
 
 

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 from rtree.index import Index, Property, RtreeContainer
 
-from quorumlab.sim_core.models.external.worker import spatial_index
-from quorumlab.sim_core.models.external.worker.obstacles import Obstacle
+from quorumlab.sim_core.models.external.worker.checkpoints import spatial_index
+from quorumlab.sim_core.models.external.worker.checkpoints.obstacles import Obstacle
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
 

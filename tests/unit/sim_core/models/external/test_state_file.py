@@ -9,8 +9,9 @@ import tracemalloc
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.models.external.worker import pickling, program_lines, state_file
-from quorumlab.sim_core.models.external.worker.obstacles import Obstacle
+from quorumlab.sim_core.models.external.worker.calling import program_lines
+from quorumlab.sim_core.models.external.worker.checkpoints import pickling, state_file
+from quorumlab.sim_core.models.external.worker.checkpoints.obstacles import Obstacle
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
 

@@ -13,8 +13,12 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
-from quorumlab.sim_core.models.external.worker.report import Report
-from quorumlab.sim_core.models.external.worker.text import ResultFile, parse_file, parse_printed
+from quorumlab.sim_core.models.external.worker.reading.report import Report
+from quorumlab.sim_core.models.external.worker.reading.text import (
+    ResultFile,
+    parse_file,
+    parse_printed,
+)
 
 NAMES = st.sampled_from(["wait", "mean wait", "f1", "p95_ms", "größe", "e", "info", "a.b"])
 NUMBERS = st.floats(allow_nan=False, allow_infinity=False) | st.integers(-(10**9), 10**9)

@@ -9,10 +9,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.models.external.worker.arguments import EMPTY, converted
+from quorumlab.sim_core.models.external.worker.calling.arguments import EMPTY, converted
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
-from quorumlab.sim_core.models.external.worker.report import Report
-from quorumlab.sim_core.models.external.worker.text import parse_file, parse_printed
+from quorumlab.sim_core.models.external.worker.reading.report import Report
+from quorumlab.sim_core.models.external.worker.reading.text import parse_file, parse_printed
 
 Result = dataclasses.make_dataclass("Result", ["wait", "busy"])
 Rule = enum.Enum("Rule", {"FIRST": "fifo", "LAST": "lifo"})

@@ -1,0 +1,37 @@
+"""What the ledger stores about a result besides its metrics. The keys are never renamed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, TypedDict
+
+
+class Details(TypedDict, total=False):
+    """The keys that quorumlab writes or reads. A plug-in may add its own."""
+
+    seed: int  # as the model got it
+    mesa_seed: int  # what a Mesa model without a seed was given
+    length: int  # the steps that the model took
+    is_cut_off: bool  # the model would have gone on
+    source: str  # where the metrics were found
+    units: dict[str, str]
+    infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold
+    last_collected: dict[str, float]  # if the metrics were read some steps after that
+    warnings: list[Any]  # sentences, or the JSON of a `Doubt`
+    doubts: dict[str, Any]  # about parameters, by name
+    # Files
+    used: Mapping[str, Any]  # of the project's version, see `versions.use`
+    inputs: dict[str, str]  # hashes of files beyond the version
+    appended: list[str]
+    tables: dict[str, Any]  # see `records.stored.Description`
+    empty_tables: list[str]
+    readers: int  # their version, see `external.misread`
+    # Of the one run that is checked
+    reproducible: bool
+    gets_no_seed: bool
+    seed_advice: str
+    own_way: str  # whether the model's own `run()` agrees
+    # Added when results are read
+    can_end: bool
+    uses_no_randomness: bool
+    replicates_differ: bool

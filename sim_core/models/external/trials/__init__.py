@@ -1,0 +1,1 @@
+"""Every execution of a model that is no run of an experiment."""

@@ -1,0 +1,1 @@
+"""Load a model, seed it, and call or step it."""

@@ -1,0 +1,248 @@
+"""One adapter for each kind of Python model: what parameters it takes, and how it is started."""
+
+from __future__ import annotations
+
+import dis
+import inspect
+import sys
+import types
+from inspect import Parameter
+from operator import methodcaller
+from typing import Any, NamedTuple
+
+from ..hooks import is_from
+from ..messages import Request
+from ..protocol import Values
+from . import arguments
+from .arguments import (
+    EMPTY,
+    Make,
+    arguments_for,
+    call,
+    class_of,
+    converted,
+    make_object,
+    parameters_of,
+)
+from .hydra_app import describe_app, overrides_of, run_app
+from .loading import find
+from .source import names_in, returned_names
+from .stepping import AgentPyDriver, Driver, reporters_of
+
+
+class Finished(NamedTuple):
+    """What a call has returned, and the object whose method it was."""
+
+    value: Any
+    model: Any = None
+
+
+class Function:
+    """A function, which is called once."""
+
+    def __init__(self, factory: Any) -> None:
+        self.factory, self.parameters = factory, parameters_of(factory)
+
+    def signature(self) -> Values:
+        """Return the parameters, and the `names` of the parts of a returned tuple."""
+        names = [] if inspect.isclass(self.factory) else returned_names(self.factory)
+        return dict(arguments.describe(self.parameters), names=names)
+
+    def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
+        """Call the function or class. Another `make` writes the call down instead."""
+        return call(self.factory, self.parameters, given, request["classes"], make)
+
+    def start(self, given: Values, request: Request) -> Driver | Finished:
+        """Run the model, or return it ready for its first step."""
+        return Finished(self.make(given, request))
+
+
+class HydraApp(Function):
+    """A function that is decorated with `hydra.main`."""
+
+    def signature(self) -> Values:
+        """Return the keys of its configuration."""
+        return describe_app(self.factory)
+
+    def overrides(self, given: Values, request: Request) -> list[str]:
+        """Return the arguments of its command line."""
+        return overrides_of(self.factory, given, request["known"]["app"])
+
+    def start(self, given: Values, request: Request) -> Finished:
+        """Run the application."""
+        return Finished(run_app(self.factory, self.overrides(given, request)))
+
+
+class Method(Function):
+    """A class with a method that does the whole run. Each parameter goes to where it is named."""
+
+    def __init__(self, factory: Any, method: str) -> None:
+        super().__init__(factory)
+        self.method, self.function = method, getattr(factory, method)
+        if inspect.isfunction(inspect.getattr_static(factory, method)):
+            self.function = types.MethodType(self.function, factory)
+        self.of_class, self.of_method = self.parameters, parameters_of(self.function)
+        self.parameters = {**self.of_method, **self.of_class}
+
+    def signature(self) -> Values:
+        """Return the parameters of constructor and method, and those `of_method` alone."""
+        found = super().signature()
+        for name in self.of_class.keys() & self.of_method.keys() & found["parameters"].keys():
+            del found["parameters"][name]  # it has two defaults
+            found["others"].append(name)
+        found["others"] += arguments.inherited_by(self.factory)
+        own = arguments.describe(self.of_method)
+        return dict(found, names=returned_names(self.function), of_method=own)
+
+    def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
+        """Make the model."""
+        return call(self.factory, self.of_class, self._for_class(given), request["classes"], make)
+
+    def run(self, method: Any, given: Values, request: Request, make: Make = make_object) -> Any:
+        """Call a model's method with its share of the parameters."""
+        first = self._for_class(given)
+        second = {k: v for k, v in given.items() if k in self.of_method or k not in first}
+        return call(method, self.of_method, second, request["classes"], make)
+
+    def start(self, given: Values, request: Request) -> Finished:
+        """Make the model and run it."""
+        model = self.make(given, request)
+        return Finished(self.run(getattr(model, self.method), given, request), model)
+
+    def _for_class(self, given: Values) -> Values:
+        takes_any = any(each.kind is each.VAR_KEYWORD for each in self.of_class.values())
+        return {
+            k: v
+            for k, v in given.items()
+            if k in self.of_class or (takes_any and k not in self.of_method)
+        }
+
+
+class Steps(Function):
+    """A class with `step()`, such as a Mesa model."""
+
+    def __init__(self, factory: Any) -> None:
+        super().__init__(factory)
+        self.simulator = (
+            self.parameters.pop("simulator", None) if is_from(factory, "mesa") else None
+        )
+        self.scenario = _scenario_of(factory, self.parameters.get("scenario"))
+        self.of_class, self.of_step = self.parameters, _needed_by_step(factory)
+        if self.scenario is not None:
+            defaults = dict(self.scenario._scenario_defaults, rng=None)  # noqa: SLF001
+            self.of_class = {
+                k: v for k, v in self.of_class.items() if k not in ("scenario", *defaults)
+            }
+            self.parameters = dict(self.of_class)
+            for name, default in defaults.items():
+                self.parameters[name] = Parameter(name, Parameter.KEYWORD_ONLY, default=default)
+
+    def signature(self) -> Values:
+        """Return the parameters of the class, of its scenario, and those `of_step`."""
+        found = arguments.describe({**self.parameters, **self.of_step})
+        found["others"] += arguments.inherited_by(self.factory)
+        for name in self.of_step:  # every step would get the same seed
+            found.setdefault("unlike_seeds", []).append(name)
+        return dict(found, names=[], of_step=list(self.of_step))
+
+    def step_caller(self, given: Values, request: Request, make: Make = make_object) -> Any:
+        """Return a function that calls a model's `step()` with its share of the parameters."""
+        own = {name: given[name] for name in self.of_step}
+        positional, keywords = arguments_for(self.of_step, own, request["classes"], make)
+        return make(methodcaller, "step", *positional, **keywords)
+
+    def new_simulator(self, make: Make = make_object) -> Any:
+        """Return the simulator that Mesa would give the model, or None if it takes none."""
+        if self.simulator is None:
+            return None
+        from mesa.experimental import devs
+
+        is_continuous = "DEVSimulator" in str(self.simulator)
+        return make(devs.DEVSimulator if is_continuous else devs.ABMSimulator)
+
+    def make(
+        self, given: Values, request: Request, make: Make = make_object, simulator: Any = None
+    ) -> Any:
+        """Make the model, with the scenario that Mesa would give it."""
+        given = {k: v for k, v in given.items() if k in self.parameters or k not in self.of_step}
+        classes = request["classes"]
+        if self.scenario is not None:
+            values = {name: given.pop(name) for name in list(given) if name not in self.of_class}
+            given["scenario"] = call(self.scenario, self.parameters, values, classes, make)
+        if simulator is not None:
+            given["simulator"] = simulator
+        return call(self.factory, self.of_class, given, classes, make)
+
+    def start(self, given: Values, request: Request) -> Driver:
+        """Return the model ready for its first step."""
+        simulator = self.new_simulator()
+        model = self.make(given, request, simulator=simulator)
+        return Driver(model, request, self.parameters, simulator, self.step_caller(given, request))
+
+
+def _needed_by_step(factory: Any) -> dict[str, Parameter]:
+    """Return the parameters of `step()` without a default, unless other code may supply them."""
+    step = inspect.getattr_static(factory, "step", None)
+    constructor = getattr(factory.__init__, "__code__", None)
+    is_replaced = constructor is not None and any(
+        (each.opname, each.argval) == ("STORE_ATTR", "step")
+        for each in dis.get_instructions(constructor)
+    )
+    if not inspect.isfunction(step) or hasattr(step, "__wrapped__") or is_replaced:
+        return {}
+    found = parameters_of(types.MethodType(step, factory)).items()
+    return {k: v for k, v in found if v.default is EMPTY and v.kind is not v.VAR_KEYWORD}
+
+
+def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:
+    """Return the Mesa scenario class that defines a model's parameters, or None."""
+    if parameter is None:
+        return None
+    used, names = names_in(factory.__init__), vars(sys.modules[factory.__module__])
+    candidates = [
+        parameter.default,
+        *(value for name, value in names.items() if name in used),
+        class_of(parameter.annotation, parameter.default),
+        *names.values(),
+    ]
+    classes = filter(inspect.isclass, candidates)
+    return next((each for each in classes if getattr(each, "_scenario_defaults", None)), None)
+
+
+class AgentPy(Function):
+    """An AgentPy model, which takes its parameters, steps and seed as one dictionary."""
+
+    def signature(self) -> Values:
+        """Return what AgentPy takes. The model does not declare its parameters."""
+        return {"others": ["seed", "steps"], "takes_any": True}
+
+    def make(self, given: Values, request: Request, make: Make = make_object) -> Any:
+        """Make the model. Unless it has a `run()` of its own, it gets the number of steps."""
+        steps = {} if request["binding"]["method"] else {"steps": request["steps"]}
+        return make(self.factory, {**steps, **converted(given, EMPTY)})
+
+    def start(self, given: Values, request: Request) -> Driver | Finished:
+        """Set the model up, or call a `run()` of its own."""
+        model = self.make(given, request)
+        if request["binding"]["method"]:
+            returned = model.run()
+            return Finished(reporters_of(model) or returned, model)
+        model.sim_setup()
+        return AgentPyDriver(model, request)
+
+
+def named_in(module: Any, name: str) -> tuple[Any, str]:
+    """Return the function or class with a name in a module, and the method if the name has one."""
+    found = find(module, name)
+    owner, _, method = name.rpartition(".")
+    if owner and inspect.isfunction(found) and "self" in parameters_of(found):
+        return find(module, owner), method
+    return found, ""
+
+
+def adapter_for(factory: Any, kind: str, method: str) -> Function:
+    """Return the adapter that a binding names."""
+    if kind == "method":
+        return Method(factory, method)
+    kinds = {"function": Function, "hydra": HydraApp, "steps": Steps, "agentpy": AgentPy}
+    return kinds[kind](factory)

@@ -1,0 +1,319 @@
+"""Models in any language: shell commands, and programs that answer requests themselves."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import re
+import select
+import shlex
+import string
+import subprocess
+import sys
+import termios
+from collections import Counter, deque
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, cast
+
+from .. import opened as files
+from ..checkpoints.state_file import discard, handed_over
+from ..gathering import gathered
+from ..libraries import copy, library_versions
+from ..messages import Description, Request, Response
+from ..protocol import MAX_LINE_BYTES, Unusable, Values, doubt
+from ..reading.report import Report
+from ..reading.text import MAX_BYTES, ResultFile, parse_printed
+from .arguments import EMPTY, converted
+from .program_lines import Line, read_line, request_line
+from .requirements import indirect_versions
+from .seeds import with_seeds
+
+if TYPE_CHECKING:
+    from io import BufferedReader
+
+CHUNK_BYTES = 2**13
+APPENDS_TO = re.compile(r"""(?:>>|\btee -a) *(["']?)([\w./-]+)\1(?=[\s;&|)]|$)""")
+SHELL_SCRIPT = re.compile(r"[\w./-]+\.(?:ba)?sh\b")
+BRACES = (
+    "For a command that only prints or writes its results, put parameters in braces, as in {seed}, "
+    "or set run_as=command"
+)
+SILENT_SECONDS = 2.0
+"""What has read a request, and then works for this long without a word, is a program."""
+
+
+def fill(template: str, values: Values) -> tuple[str, dict[str, str]]:
+    """Return a shell command, and the variables that it needs.
+
+    A value with special characters travels in a variable, which the shell never reads as code.
+
+    >>> fill('sim {rate:.2f} "{city}"', {"rate": 0.5, "city": "New York"})
+    ('sim 0.50 "${QUORUMLAB_0}"', {'QUORUMLAB_0': 'New York'})
+    """
+    command = ""
+    variables: dict[str, str] = {}
+    for literal, field, form, _ in string.Formatter().parse(template):
+        command += literal
+        if field is None:
+            continue
+        text = _formatted(field, form, values)
+        if shlex.quote(text) != text:
+            name = f"QUORUMLAB_{len(variables)}"
+            variables[name] = text
+            text = {'"': "${%s}", "'": "'\"${%s}\"'"}.get(_open_quote(command), '"${%s}"') % name
+        command += text
+    return command, variables
+
+
+def command_of(template: str, request: Request) -> tuple[str, dict[str, str]]:
+    """Return what `fill` does for a run."""
+    return fill(template, with_seeds(converted(request["parameters"], EMPTY), request["seeds"]))
+
+
+def _formatted(field: str, form: str | None, values: Values) -> str:
+    value: Any = values
+    try:
+        for part in field.split("."):
+            value = value[part]
+        return format(value, form or "") if form or isinstance(value, str) else json.dumps(value)
+    except (LookupError, TypeError, ValueError) as error:
+        raise Unusable(f"cannot fill in {{{field}}} from {value!r:.100}: {error}") from error
+
+
+def _open_quote(command: str) -> str:
+    """Return the quote or bracket that is open at the end of a shell command."""
+    opened, is_escaped = [""], False
+    for mark in re.findall(r"\$\(|.", command, re.DOTALL):
+        inside = opened[-1]
+        if is_escaped or (inside == "'" and mark != "'"):
+            is_escaped = False
+        elif mark == {"(": ")", "$(": ")"}.get(inside, inside):
+            opened.pop()
+        elif mark in ("$(", "`") or (inside != '"' and mark in "'\"("):
+            opened.append(mark)
+        else:
+            is_escaped = mark == "\\"
+    return opened[-1]
+
+
+class Command:
+    """A shell command with the names of parameters in braces."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    def describe(self) -> Description:
+        """Return the command's parameters."""
+        names = {
+            name.split(".")[0] for _, name, _, _ in string.Formatter().parse(self.text) if name
+        }
+        direct = library_versions()
+        indirect = indirect_versions(direct.keys() & set(copy().get("modules", ())))
+        libraries: Description = {
+            "libraries": {**indirect, **direct},
+            "has_indirect_libraries": bool(indirect),
+        }
+        return {"form": "command", "fields": sorted(names), **libraries}
+
+    def execute(self, request: Request) -> Iterator[Response]:
+        """Run the command and yield its metrics.
+
+        Raises:
+            Unusable: the command failed or reported no number.
+        """
+        pattern, report = request["collect"]["file"], Report()
+        patterns = request["collect"]["patterns"]
+        file = ResultFile(pattern, request["collect"]["names"], patterns) if pattern else None
+        command, variables = command_of(self.text, request)
+        files.forget()
+        printed = _run(command, variables, report)
+        for path in _only_appended_to(command):
+            files.note_output(path, is_appended=True)
+        found = file.read(report) if file else parse_printed(printed, report, patterns)
+        metrics = report.flatten(found, has_series=True)
+        if not metrics:
+            raise Unusable(
+                'the command reported no number. Print a JSON object such as {"wait": 2.5} or lines such '
+                "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv. "
+                "To find a number in any other text, set \"collect.patterns.NAME='text before ([0-9.]+)'\""
+            )
+        yield report.done(metrics)
+
+
+def _only_appended_to(command: str) -> list[Path]:
+    """Return the files that a command and its shell scripts name after `>>`, and nowhere else."""
+    scripts = filter(Path.is_file, map(Path, set(SHELL_SCRIPT.findall(command))))
+    with files.unnoticed():
+        text = "\n".join([command, *(script.read_text("utf-8", "replace") for script in scripts)])
+    names = Counter(name for _, name in APPENDS_TO.findall(text))
+    return [
+        Path(name) for name, n in names.items() if text.count(name) == n and Path(name).is_file()
+    ]
+
+
+def _run(command: str, variables: dict[str, str], report: Report) -> str:
+    """Run a command, pass on what it prints, and return the end of that."""
+    chunks: deque[bytes] = deque()
+    size = kept = 0
+    shell, environment = ["/bin/sh", "-c", command], {**os.environ, **variables}
+    with subprocess.Popen(shell, stdout=subprocess.PIPE, env=environment) as process:  # noqa: S603
+        assert process.stdout is not None
+        while chunk := os.read(process.stdout.fileno(), CHUNK_BYTES):
+            sys.stderr.buffer.write(chunk)
+            chunks.append(chunk)
+            size, kept = size + len(chunk), kept + len(chunk)
+            while kept > MAX_BYTES:
+                kept -= len(chunks.popleft())
+    if process.returncode != 0:
+        raise Unusable(f"exit code {process.returncode} from {command}")
+    text = b"".join(chunks).decode(errors="replace")
+    if kept == size:
+        return text
+    report.warn(
+        doubt("output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+    )
+    return text.partition("\n")[2]
+
+
+class Program:
+    """A program that implements the JSON lines protocol."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def answers(self, request: Request) -> bool:
+        """Start the program once, and return whether it answers a request as the protocol says."""
+        reading, writing = os.pipe()
+        try:
+            process = subprocess.Popen(  # noqa: S603
+                shlex.split(self.text), stdin=reading, stdout=subprocess.PIPE
+            )
+        except (OSError, ValueError):  # only a shell can start it
+            return False
+        assert process.stdout is not None
+        os.set_blocking(writing, False)  # it may never read
+        size = os.write(writing, b"".join(request_line(request)))
+        os.close(writing)
+
+        def has_read() -> bool:
+            unread = fcntl.ioctl(reading, termios.FIONREAD, bytes(4))
+            return int.from_bytes(unread, sys.byteorder) < size
+
+        while not select.select([process.stdout], [], [], SILENT_SECONDS)[0]:
+            if has_read():
+                return True
+        line = process.stdout.readline(MAX_LINE_BYTES)
+        if not line:
+            return has_read() and process.wait() != 0
+        answer = _answer_in(line)
+        return answer is not None and (has_read() or "done" in answer)
+
+    def execute(self, request: Request) -> Iterator[Response]:
+        """Yield the program's responses. Its process is reused after a run that ended with `done`.
+
+        Raises:
+            Unusable: the program exited early or sent an invalid response.
+        """
+        if request["task"] == "trial":
+            yield {"done": True, "trial": {"answers": self.answers(request)}}
+            return
+        if request["isolation"] == "process" or self._has_printed_more():
+            self._stop()
+        report, is_done = Report(), False
+        try:
+            lines = self._ask(request)
+            responses = (r for line in lines for r in _passed_on(line, request, report))
+            for response in gathered(responses):
+                is_done = "done" in response
+                yield response
+                if is_done or "error" in response:
+                    return
+            raise Unusable(f"the program ended without an answer. {BRACES}")
+        finally:
+            if not is_done:  # the next run would read the rest of this one's answer
+                self._stop()
+
+    def _has_printed_more(self) -> bool:
+        """Return whether the program has printed anything since its last `done`."""
+        if self.process is None:
+            return False
+        output = cast("BufferedReader", self.process.stdout)
+        os.set_blocking(output.fileno(), False)
+        try:
+            return bool(output.peek())
+        finally:
+            os.set_blocking(output.fileno(), True)
+
+    def _ask(self, request: Request) -> Iterator[Line]:
+        is_new, has_answered = self.process is None, False
+        if self.process is None:
+            pipe = subprocess.PIPE
+            self.process = subprocess.Popen(shlex.split(self.text), stdin=pipe, stdout=pipe)  # noqa: S603
+        assert self.process.stdin is not None
+        assert self.process.stdout is not None
+        with suppress(BrokenPipeError):
+            self.process.stdin.writelines(request_line(request))
+            self.process.stdin.flush()
+        while line := read_line(self.process.stdout):
+            has_answered = True
+            yield line
+        if not is_new and not has_answered:  # it ended after its last run
+            self._stop()
+            yield from self._ask(request)
+
+    def _stop(self) -> None:
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+        self.process = None
+
+
+def _answer_in(line: bytes) -> Values | None:
+    try:
+        found = json.loads(line)
+    except ValueError:
+        return None
+    keys = found.keys() if isinstance(found, dict) else set()
+    return None if keys.isdisjoint(("metrics", "checkpoint", "error")) else found
+
+
+def _passed_on(line: Line, request: Request, report: Report) -> Iterator[Response]:
+    """Yield the responses for a line. A large checkpoint that was not requested is dropped."""
+    if line.obstacle is not None:
+        report.warn(line.obstacle.warning([]))
+    for response in _responses(line.text, request["steps"], report):
+        if "checkpoint" not in response or not (line.has_file or line.obstacle):
+            yield response
+        elif line.has_file and request.get("saves"):
+            yield from handed_over(response)
+        else:
+            discard()
+
+
+def _responses(line: bytes, steps: int, report: Report) -> list[Response]:
+    """Return a program's line as responses of the worker. It may have metrics and a checkpoint."""
+    if (found := _answer_in(line)) is None:
+        shown = line[:200].decode(errors="replace").strip()
+        raise Unusable(
+            f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {shown!r}. {BRACES}'
+        )
+    if "error" in found:
+        return [{"error": str(found["error"])}]
+    step = found.get("step", steps)
+    if step not in range(steps + 1):
+        raise Unusable(f"the program reported step {step!r:.20}, but steps go from 1 to {steps}")
+    saved: list[Response] = (
+        [{"step": int(step), "checkpoint": found["checkpoint"]}] if "checkpoint" in found else []
+    )
+    if saved and "metrics" not in found and not found.get("done"):
+        return saved
+    given = found.get("metrics", {})
+    if not (metrics := report.flatten(given)):
+        raise Unusable(f'expected metrics such as {{"sheep": 120}}, not {given!r:.100}')
+    if found.get("done"):
+        return [*saved, {"step": int(step), **report.done(metrics)}]
+    return [{"step": int(step), "metrics": metrics}, *saved]

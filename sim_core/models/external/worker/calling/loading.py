@@ -1,0 +1,210 @@
+"""Import a model as its author does, and notice what a fork of that import would get wrong."""
+
+from __future__ import annotations
+
+import ast
+import atexit
+import functools
+import importlib
+import inspect
+import os
+import random
+import stat
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from ..forking import descriptors
+from ..hooks import before_call, when_imported
+from ..protocol import WORKER, is_own_file
+
+
+class ImportedTwice(BaseException):
+    """The model's code cannot be imported a second time in one process. This is no fault of a run."""
+
+
+def parts_of(target: str) -> tuple[str, str] | None:
+    """Split a Python target into location and name. Return None for commands and programs.
+
+    >>> parts_of("my models/wolves.py:Wolves"), parts_of("models.wolves:Wolves.hunt"), parts_of("./wolves")
+    (('my models/wolves.py', 'Wolves'), ('models.wolves', 'Wolves.hunt'), None)
+    """
+    location, _, name = target.rpartition(":")
+    is_module = location.endswith(".py") or location.replace(".", "_").isidentifier()
+    return (location, name) if is_module and all(map(str.isidentifier, name.split("."))) else None
+
+
+def is_script(target: str) -> bool:
+    """Return whether a target could be the path of a Python script or notebook.
+
+    >>> is_script("models/sim.py"), is_script("sim.py:run"), is_script("sim.py {seed} a.py")
+    (True, False, False)
+    """
+    return target.endswith((".py", ".ipynb")) and "{" not in target
+
+
+def may_be_started(target: str, folder: Path) -> bool:
+    """Return whether a script is also a command, as an executable `./model.py` is."""
+    return "/" in target and target.endswith(".py") and os.access(folder / target, os.X_OK)
+
+
+def locate(location: str) -> str:
+    """Put the folders of a file or module on the import path, and return the module's name."""
+    sys.argv = [location]  # the model may parse them
+    if not location.endswith(".py"):
+        sys.path.insert(0, str(Path.cwd()))
+        return location
+    path = Path(location).absolute()
+    root = _import_root(path)
+    sys.path.insert(0, str(root))
+    for name in sys.modules.keys() - {"__main__", "random"}:
+        if (root / f"{name}.py").exists():  # the user's resource.py, not the one that we imported
+            del sys.modules[name]
+    name = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+    sys.path += map(str, later_folders(root, name, [path.parent, Path.cwd()]))
+    return name
+
+
+def later_folders(root: Path, module: str, folders: list[Path]) -> list[Path]:
+    """Return the folders to import from after `root`. `town/town.py` would hide a `town/` without `__init__.py`."""
+    package, dot, _ = module.partition(".")
+    if not dot or (root / package / "__init__.py").exists():
+        return folders
+    return [folder for folder in folders if not (folder / f"{package}.py").exists()]
+
+
+def _import_root(path: Path) -> Path:
+    """Return the folder above a file's package, or the file's own if it is written as a script."""
+    level, imported = 0, set()
+    for node in ast.walk(ast.parse(path.read_bytes(), str(path))):
+        if isinstance(node, ast.Import):
+            imported |= {alias.name.split(".")[0] for alias in node.names}
+        elif isinstance(node, ast.ImportFrom) and node.level:
+            level = max(level, node.level)
+        elif isinstance(node, ast.ImportFrom):
+            imported.add(str(node.module).split(".")[0])
+    siblings = {name for name in imported - {path.stem} if path.with_stem(name).exists()}
+    if siblings and not level and path.parent.name not in imported - siblings:
+        return path.parent
+    is_named = path.parent.name in imported and path.parent != Path.cwd()
+    root = path.parents[level or is_named]  # a package needs no __init__.py
+    while (root / "__init__.py").exists() and "." not in root.name and root.name not in sys.modules:
+        root = root.parent
+    return root
+
+
+def load(location: str, module_name: str) -> Any:
+    """Import the model's module.
+
+    Raises:
+        ImportError: another module has its name.
+    """
+    module = importlib.import_module(module_name)
+    file = getattr(module, "__file__", None) or ""
+    if location.endswith(".py") and not file.endswith(str(Path(location))):
+        name = Path(location).name
+        raise ImportError(f"{name} has the same name as another Python module: rename it")
+    return module
+
+
+def find(module: Any, name: str) -> Any:
+    """Return what has a dotted name in a module.
+
+    Raises:
+        ImportError: there is none.
+    """
+    found = functools.reduce(lambda at, part: getattr(at, part, None), name.split("."), module)
+    if found is None:
+        place = module.__name__
+        own = [n for n, v in vars(module).items() if getattr(v, "__module__", "") == place]
+        raise ImportError(f"{place} has no {name}; it defines: {', '.join(own) or 'nothing'}")
+    return found
+
+
+def own_modules(module_name: str) -> dict[str, str]:
+    """Return the files of the model's loaded modules by name. An installed model has its folder."""
+    main = getattr(sys.modules[module_name], "__file__", None) or module_name
+    beside = f"{Path(main).parent}/" if "." in module_name else main
+    files = {n: getattr(m, "__dict__", {}).get("__file__") for n, m in list(sys.modules.items())}
+    return {
+        name: file
+        for name, file in files.items()
+        if file
+        and file.endswith(".py")
+        and (is_own_file(file) or file.startswith(beside))
+        and not file.startswith(WORKER)
+    }
+
+
+def is_own_module(name: str) -> bool:
+    """Return whether a loaded module is the user's code, and not a library."""
+    file = getattr(sys.modules[name], "__dict__", {}).get("__file__") or ""
+    return file.endswith(".py") and is_own_file(file)
+
+
+def forget(name: str) -> None:
+    """Let the next import of a module execute it again."""
+    module = sys.modules.pop(name, None)
+    parent, _, child = name.rpartition(".")
+    if module is not None and getattr(sys.modules.get(parent), child, None) is module:
+        delattr(sys.modules[parent], child)
+
+
+def forget_log_handlers(modules: list[str]) -> None:
+    """Let the next import set up logging again. `basicConfig` does nothing if there are handlers."""
+    if logging := sys.modules.get("logging"):
+        for logger in (logging.root, *logging.root.manager.loggerDict.values()):
+            handlers = getattr(logger, "handlers", [])
+            has_file = any(isinstance(each, logging.FileHandler) for each in handlers)
+            if handlers and (has_file or logger.name in modules):
+                handlers.clear()
+
+
+class ImportWatch:
+    """Notices generators, threads, files and exit handlers that are made while a model is imported."""
+
+    def __init__(self) -> None:
+        self.makers: set[str] = set()
+        """Modules whose top-level code made something that runs must not share."""
+        self._undo: list[Callable[[], None]] = []
+        self._is_active = True
+        self._files = descriptors(stat.S_ISREG)
+
+    def __enter__(self) -> ImportWatch:
+        self._watch(random.Random, "__init__", self._made)
+        self._watch(atexit, "register", self._made)
+        when_imported("threading", lambda module: self._watch(module.Thread, "start", self._made))
+        when_imported("numpy.random", self._watch_numpy)
+        sys.addaudithook(self._audit)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._is_active = False
+        for undo in self._undo:
+            undo()
+
+    def has_open_files(self) -> bool:
+        """Return whether a file was left open. Forks would share their position in it."""
+        return bool(descriptors(stat.S_ISREG) - self._files)
+
+    def _watch(self, owner: Any, name: str, action: Callable[..., None]) -> None:
+        if self._is_active and hasattr(owner, name):
+            self._undo.append(before_call(owner, name, action))
+
+    def _watch_numpy(self, module: Any) -> None:
+        self._watch(module, "default_rng", self._made)
+        self._watch(getattr(module, "bit_generator", None), "randbits", self._made)
+
+    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if self._is_active and event in ("open", "os.mkdir"):
+            is_write = event == "os.mkdir" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
+            if is_write:
+                self._made()
+
+    def _made(self, *_: Any, **__: Any) -> None:
+        frame = inspect.currentframe() if self._is_active else None
+        while frame and not frame.f_code.co_filename.startswith("<frozen importlib"):
+            if frame.f_code.co_name == "<module>":
+                self.makers.add(frame.f_globals.get("__name__", ""))
+            frame = frame.f_back

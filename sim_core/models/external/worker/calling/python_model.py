@@ -1,0 +1,318 @@
+"""A model that is written in Python, from its import to the last response of a run."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+import time
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NoReturn
+
+from .. import forking
+from ..checkpoints.snapshots import run_steps
+from ..checkpoints.spatial_index import watch_indexes
+from ..gathering import gathered
+from ..libraries import library_versions, may_use_numpy
+from ..messages import Description, Request, Response
+from ..protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
+from ..reading.attributes import along_with_reporters
+from ..reading.collections_log import watch_collectors
+from ..reading.kept_tables import keep
+from ..reading.report import Report
+from ..reading.returned import metrics_of, unpacked
+from ..reading.text import ResultFile, read_printed
+from ..trials.own_way import run_own_way
+from ..trials.table_sample import sample_tables
+from ..trials.trial import try_out
+from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
+from .arguments import describe, parameters_of
+from .facts import facts_of
+from .loading import (
+    ImportedTwice,
+    ImportWatch,
+    find,
+    forget,
+    forget_log_handlers,
+    later_folders,
+    load,
+    locate,
+    own_modules,
+    parts_of,
+)
+from .seeds import Seeds, with_seeds
+from .source import names_used_as_seeds, syntax_trees, words_in
+from .stepping import Driver
+from .wrappers import wrapper_advice
+
+EXIT_CODE = ("main", {"result": 0})
+"""A function and its metrics, if it probably returns only that it has succeeded."""
+SAME_IN_EVERY_STEP = "step() gets the same values every time. If they must change, use a wrapper"
+WRAPPER = """{reason}.
+A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:{function}
+
+    from {module} import {name}
+
+    def {function}({signature}):
+        model = {name}{arguments}
+        ...  # run it as you do by hand
+        return {{"wait": model.wait}}  # your results"""
+
+
+class PythonModel:
+    """A function or class, named as `FILE.py:NAME` or `MODULE:NAME`."""
+
+    def __init__(self, target: str) -> None:
+        self.target, self.folder = target, Path.cwd()
+        self.location, self.name = parts_of(target) or ("", "")
+        self.module_name = self.import_root = ""
+        self.module: Any = None
+        """The import that runs may share."""
+        self.seeds = Seeds()
+        self._adapters: dict[tuple[str, str], Function] = {}
+
+    def _load(self) -> Any:
+        watch_indexes()
+        if not self.module_name:
+            self.module_name, self.import_root = locate(self.location), sys.path[0]
+        return load(self.location, self.module_name)
+
+    def describe(self) -> Description:
+        """Import the model, and return the facts from which the engine chooses its binding.
+
+        What is under `known` comes back with each request, because a fresh interpreter needs it.
+        """
+        sockets, earlier = forking.sockets(), dict(sys.modules)
+        with ImportWatch() as watch:
+            self.module = self._load()
+        own, used = own_modules(self.module_name), self.seeds.used()
+        is_shared = not (used or watch.makers & own.keys() or watch.has_open_files())
+        factory, method = named_in(self.module, self.name)
+        try:
+            facts = facts_of(factory, method, self.name)
+        except (NeedsWrapper, TypeError) as error:
+            self._show_wrapper(error)
+        if facts["signatures"].get("step", {}).get("of_step"):
+            facts["step_advice"] = self._wrapper(SAME_IN_EVERY_STEP)
+        obstacle = forking.obstacle_to_fork(sockets)
+        # What a machine loads at every start, as `sitecustomize`, must not change a guess.
+        trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
+        app = facts["signatures"][""] if facts["form"] == "hydra" else None
+        return {
+            **facts,
+            "known": {"app": app, "used": used, "own": list(own), "is_shared": is_shared},
+            "obstacle_to_fork": obstacle,
+            "is_fork_unchecked": not forking.has_proc(),
+            "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
+            "words": words_in(trees),
+            "seed_words": names_used_as_seeds(trees),
+            "libraries": library_versions(),
+            "may_use_numpy": may_use_numpy(),
+        }
+
+    def expect(self, request: Request) -> None:
+        """Do what would cost more in the request's fork."""
+        self.seeds.expect(request["seed"])
+        key = request["binding"]["kind"], request["binding"]["method"]
+        if self.module is not None and key not in self._adapters:
+            watch_collectors()
+            self._adapter(key)
+
+    def _adapter(self, key: tuple[str, str]) -> Function:
+        if key not in self._adapters:
+            self._adapters[key] = adapter_for(named_in(self.module, self.name)[0], *key)
+        return self._adapters[key]
+
+    def _prepare(self, request: Request) -> Function:
+        """Seed the generators, and import the model if this run cannot use an earlier import."""
+        is_shared = request["seeding"] == "shared"
+        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
+        known, key = request["known"], (request["binding"]["kind"], request["binding"]["method"])
+        may_share = known["is_shared"] or request["isolation"] == "none"
+        if self.module is not None and may_share and not request["has_edits"]:
+            return self._adapter(key)
+        os.chdir(self.folder)
+        for name in known["own"]:
+            forget(name)
+        forget_log_handlers(known["own"])
+        try:
+            module = self._load()
+        except Exception as error:
+            if self.module is None or request["isolation"] == "none":
+                raise
+            raise ImportedTwice from error
+        self.seeds.after_import(known["used"])
+        return adapter_for(named_in(module, self.name)[0], *key)
+
+    def execute(self, request: Request) -> Iterator[Response]:
+        """Yield the responses to a run, or to a `task` that prepares or checks runs."""
+        task = request["task"]
+        collect = request["collect"]
+        readers = [along_with_reporters(collect)] if collect["attributes"] else []
+        watch_collectors(*readers, every=collect["every"])
+        adapter = self._prepare(request)
+        if places := request["classes"]:
+            request = request | {"classes": {name: self._find(at) for name, at in places.items()}}
+        if task == "spell":
+            yield {"done": True, "found": self._spell(adapter, request)}
+            return
+        given = with_seeds(request["parameters"], request["seeds"])
+        try:
+            if task is None:
+                counters = _counters_of_mesa()
+                earlier = set(counters)
+                yield from self._run(adapter, given, request)
+                for model in counters.keys() - earlier:
+                    del counters[model]
+                return
+            driver = adapter.start(given, request)
+            assert isinstance(driver, Driver)
+            if task == "trial":
+                yield {"done": True, "trial": try_out(driver, request["steps"])}
+            elif task == "sample":
+                yield sample_tables(driver, request["steps"]) | {"done": True}
+            else:
+                yield run_own_way(driver, request["own_way"]) | {"done": True}
+        except Exception as error:
+            named = getattr(sys.modules[self.module_name], self.name.partition(".")[0])
+            file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
+            may_be_of_a_type = isinstance(
+                error, (TypeError, LookupError, AttributeError, ValueError)
+            )
+            if (
+                may_be_of_a_type
+                and callable(named)
+                and (advice := wrapper_advice(named, self.name, self.module_name, file, request))
+            ):
+                raise Unusable(f"{format_error(error)}\n{advice}") from error
+            self._show_wrapper(error)
+
+    def _run(self, adapter: Function, given: Values, request: Request) -> Iterator[Response]:
+        """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
+        collect, printed_from = request["collect"], os.fstat(PRINTED).st_size
+        file = (
+            ResultFile(collect["file"], collect["names"], collect["patterns"])
+            if collect["file"]
+            else None
+        )
+        end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
+        started = adapter.start(given, request)
+        if isinstance(started, Driver):
+            yield from gathered(run_steps(started, request, self.module_name))
+            report, metrics = started.report, started.final()
+            keep(report, started.tables())
+            end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}
+            end["last_collected"] = started.last_collected(metrics)
+        else:
+            report = Report()
+            names = [] if file is not None and started.value is None else collect["names"]
+            value = unpacked(started.value, names, request["binding"]["names"])
+            metrics = metrics_of(
+                value,
+                started.model,
+                collect["attributes"],
+                adapter.parameters,
+                report,
+                collect["every"],
+            )
+            is_object = hasattr(value, "__dict__") or started.model is not None
+            if is_object and not collect["attributes"] and _has_no_number(value):
+                end["source"] = "held"
+        is_call = isinstance(started, Finished)
+        if file is not None:
+            found = file.read(report)
+            if not is_call and isinstance(found, dict) and type(found.get("result")) is list:
+                found["result"] = found["result"][-1]  # a text of one number in each line
+            metrics.update(report.flatten(found, has_series=is_call))
+        elif is_call and (
+            collect["patterns"] or report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
+        ):
+            printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
+            metrics = {**report.flatten(printed, has_series=True), **metrics}
+            end["source"] = "any" if "source" in end else "printed"
+        if not metrics:
+            raise NeedsWrapper(
+                f"{self.name} reported no number. If its results are in attributes or in a file, "
+                "set collect.attributes=[NAME,...] or collect.file=results.csv"
+            )
+        for warning in self.seeds.warnings():
+            report.warn(warning)
+        yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
+
+    def _spell(self, adapter: Function, request: Request) -> Values:
+        """Return what a plain script needs to import the model and to call it."""
+        from .spelling import Code, Speller
+
+        factories = [adapter.factory, *([adapter.function] if isinstance(adapter, Method) else [])]
+        speller = Speller(sys.modules[self.module_name], factories, request["taken"])
+        given, code = with_seeds(request["parameters"], request["seeds"], speller.make), Values()
+        if isinstance(adapter, HydraApp):
+            code = {
+                "app": speller.text(adapter.factory),
+                "overrides": adapter.overrides(given, request),
+            }
+        elif isinstance(adapter, Steps) and (simulator := adapter.new_simulator(speller.make)):
+            code["simulator"] = simulator.text
+            code["call"] = adapter.make(given, request, speller.make, Code("simulator")).text
+        else:
+            code["call"] = adapter.make(given, request, speller.make).text
+        if isinstance(adapter, Steps) and adapter.of_step:
+            code["call_step"] = adapter.step_caller(given, request, speller.make).text
+        if isinstance(adapter, Method):
+            code["run"] = adapter.run(
+                Code(f"model.{adapter.method}"), given, request, speller.make
+            ).text
+        is_file = self.location.endswith(".py")
+        later = [Path(self.location).absolute().parent, self.folder] if is_file else []
+        root = Path(self.import_root)
+        folders = [root, *later_folders(root, self.module_name, later)]
+        return {
+            **code,
+            "imports": speller.imports,
+            "folders": list(dict.fromkeys(os.path.relpath(each, self.folder) for each in folders)),
+            "location": os.path.relpath(self.location, self.folder) if is_file else self.location,
+            "drawn_at_import": self.seeds.drawn_at_import,
+        }
+
+    def _find(self, place: str) -> Any:
+        module, _, name = place.rpartition(":")
+        return find(importlib.import_module(module or self.module_name), name)
+
+    def _show_wrapper(self, error: Exception) -> NoReturn:
+        """Raise an error, with a wrapper if it comes from how the model is called."""
+        if isinstance(error, NeedsWrapper):
+            raise Unusable(self._wrapper(str(error))) from error
+        raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
+        is_our_call = raised_in.startswith(WORKER) or raised_in.endswith("/mesa/model.py")
+        if not isinstance(error, TypeError) or not is_our_call or "argument" not in str(error):
+            raise error
+        raise Unusable(self._wrapper(f"TypeError: {error}")) from error
+
+    def _wrapper(self, reason: str) -> str:
+        name, module = self.name.split(".")[0], sys.modules[self.module_name]
+        named = getattr(module, name)
+        found = describe(parameters_of(named) if callable(named) else {})
+        needed, defaults = found["needed"], found["parameters"]
+        arguments = ", ".join(f"{each}={each}" for each in (*needed, *defaults))
+        root = Path(sys.path[0])
+        return WRAPPER.format(
+            reason=reason,
+            file=os.path.relpath(root / "wrapper.py", self.folder),
+            module=self.module_name,
+            name=name,
+            signature=", ".join([*needed, *(f"{k}={v!r}" for k, v in defaults.items())]),
+            arguments=f"({arguments})" if callable(named) else "",
+            function="wrapped" if name == "run" else "run",
+        )
+
+
+def _has_no_number(value: Any) -> bool:
+    report = Report()
+    return report.are_texts(report.flatten(value, has_series=True))
+
+
+def _counters_of_mesa() -> dict[Any, Any]:
+    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed."""
+    return getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})

@@ -1,0 +1,200 @@
+"""A Python script or notebook, which is executed from its first line for each run."""
+
+from __future__ import annotations
+
+import ast
+import atexit
+import importlib
+import importlib.util
+import linecache
+import os
+import sys
+import types
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from .. import forking
+from ..ending import flush_files
+from ..libraries import library_versions, may_use_numpy
+from ..messages import Description, Request, Response
+from ..protocol import PRINTED, Unusable, Values, doubt, is_own_file
+from ..reading.attributes import named_attributes
+from ..reading.report import Report, number_of
+from ..reading.text import ResultFile, read_printed
+from .constants import find_constants
+from .loading import forget, is_own_module
+from .notebooks import python_of
+from .seeds import Seeds
+
+FROM_VARIABLES = doubt(
+    "from-variables",
+    "The script prints no result, so the numbers that it computes at its top level are used",
+    advice="Choose among them with collect.attributes=[NAME,...].",
+)
+
+
+class PythonScript:
+    """A file that ends in `.py` or `.ipynb`. The engine edits its constants before each run."""
+
+    def __init__(self, target: str) -> None:
+        self.target, self.folder = target, Path.cwd()
+        self.file = Path(target).absolute()
+        self.seeds = Seeds()
+        self._worker = sys.modules["__main__"]  # which a run replaces
+
+    def describe(self, *, may_import: bool) -> Description:
+        """Return the script's constants. Import the libraries at its top, so that forks have them."""
+        content, sockets = self.file.read_bytes(), forking.sockets()
+        is_notebook = self.file.suffix == ".ipynb"
+        source = python_of(content, self.target) if is_notebook else _decoded(content)
+        constants = find_constants(source, self.target)
+        tree = ast.parse(source)
+        if may_import and not _calls_anything(tree):
+            raise Unusable(
+                "it only defines things. Name a function or class of a Python file as FILE.py:NAME"
+            )
+        if may_import:
+            self._put_on_path()
+            for name in first_libraries(tree):
+                importlib.import_module(name)
+        return {
+            "form": "script",
+            "known": {"source": source, "constants": constants},
+            "obstacle_to_fork": forking.obstacle_to_fork(sockets),
+            "is_fork_unchecked": not forking.has_proc(),
+            "libraries": library_versions(),
+            "may_use_numpy": may_use_numpy(),
+        }
+
+    def execute(self, request: Request) -> Iterator[Response]:
+        """Run the script and yield its metrics.
+
+        Raises:
+            Unusable: it reported no number.
+        """
+        collect, report = request["collect"], Report()
+        os.chdir(self.folder)
+        file = (
+            ResultFile(collect["file"], collect["names"], collect["patterns"])
+            if collect["file"]
+            else None
+        )
+        printed_from = os.fstat(PRINTED).st_size
+        is_shared = request["seeding"] == "shared"
+        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
+        module = self._run(request["notebook"])
+        _wait_for_threads()
+        if request["isolation"] != "none":  # or the handlers of libraries would end later runs too
+            atexit._run_exitfuncs()  # noqa: SLF001
+        flush_files()
+        metrics = report.flatten(named_attributes(module, collect["attributes"]), has_series=True)
+        if file is not None:
+            metrics.update(report.flatten(file.read(report), has_series=True))
+        elif not metrics or collect["patterns"]:
+            printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
+            metrics.update(report.flatten(printed, has_series=True))
+        source = None
+        if (
+            not metrics
+            and file is None
+            and (computed := _computed_numbers(module, request["constants"]))
+        ):
+            metrics, source = report.flatten(computed), "held"
+            report.warn(FROM_VARIABLES)
+        if not metrics:
+            raise Unusable(
+                f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
+                "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
+                "its functions or classes, use --model FILE.py:NAME"
+            )
+        for warning in self.seeds.warnings():
+            report.warn(warning)
+        yield report.done(metrics) | {"source": source, "mesa_seed": self.seeds.of_mesa}
+
+    def _put_on_path(self) -> None:
+        if str(self.file.parent) not in sys.path[:1]:
+            sys.path.insert(0, str(self.file.parent))
+        beside = {path.stem for path in self.file.parent.iterdir() if path.suffix == ".py"}
+        for name in sys.modules.keys() - {"__main__", "random"}:
+            if name in beside or is_own_module(name):
+                forget(name)
+
+    def _run(self, notebook: str | None) -> types.ModuleType:
+        """Execute the file as `python FILE` does, or a notebook's code in the notebook's folder."""
+        self._put_on_path()
+        module = sys.modules["__main__"] = types.ModuleType("__main__")
+        sys.argv = [self.target]
+        if notebook is None:
+            module.__file__ = str(self.file)
+        else:
+            os.chdir(self.file.parent)
+            vars(module)["display"] = print
+            linecache.cache[str(self.file)] = (0, None, notebook.splitlines(keepends=True), "")
+        source = self.file.read_bytes() if notebook is None else notebook
+        try:
+            exec(compile(source, str(self.file), "exec", dont_inherit=True), vars(module))  # noqa: S102 # nosec B102
+        except SystemExit as ending:
+            if ending.code not in (None, 0):
+                raise
+        return module
+
+
+def _wait_for_threads() -> None:
+    """Wait as Python does at the end of a script, since these threads may still print."""
+    if threading := sys.modules.get("threading"):
+        for thread in threading.enumerate():
+            is_of_a_pool = thread.name.startswith("ThreadPoolExecutor")  # which waits for more work
+            if not (thread.daemon or is_of_a_pool or thread is threading.current_thread()):
+                thread.join()
+
+
+def _decoded(content: bytes) -> str:
+    """Return a file's text with its own line ends, and without a byte order mark."""
+    import tokenize
+
+    encoding, _ = tokenize.detect_encoding(iter(content.splitlines(keepends=True)).__next__)
+    return content.decode(encoding)
+
+
+def _calls_anything(tree: ast.Module) -> bool:
+    """Return whether a file's top level does more than define functions, classes and constants."""
+    definitions = (ast.FunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom)
+    parts = (
+        part for node in tree.body if not isinstance(node, definitions) for part in ast.walk(node)
+    )
+    has_work = any(isinstance(part, (ast.Call, ast.For, ast.While)) for part in parts)
+    return has_work or not any(isinstance(node, definitions[:2]) for node in tree.body)
+
+
+def first_libraries(tree: ast.Module) -> Iterator[str]:
+    """Yield what a script imports before any code of its own can set up those libraries."""
+    for node in tree.body[ast.get_docstring(tree) is not None :]:
+        if isinstance(node, ast.Pass):  # a notebook's magic
+            continue
+        if not isinstance(node, (ast.Import, ast.ImportFrom)):
+            return
+        for name in (
+            [each.name for each in node.names]
+            if isinstance(node, ast.Import)
+            else [node.module or ""]
+        ):
+            spec = None
+            with suppress(ValueError):  # a relative import, which the run reports
+                spec = importlib.util.find_spec(name.partition(".")[0])
+            if spec is not None and (
+                spec.origin is None or (spec.has_location and is_own_file(spec.origin))
+            ):
+                return
+            yield name
+
+
+def _computed_numbers(module: types.ModuleType, constants: list[str]) -> Values:
+    return {
+        name: value
+        for name, value in vars(module).items()
+        if name[0] != "_"
+        and name not in constants
+        and value is not None
+        and number_of(value) is not None
+    }

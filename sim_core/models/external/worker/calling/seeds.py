@@ -1,0 +1,203 @@
+"""Decide which seed each generator of a run gets, so that no two give the same stream.
+
+The run's seed goes to one place: the model's parameter, or else its first Mesa model, or else
+`random` and `numpy.random`, which make different streams of it. All others get derived seeds.
+Only a seed of `experiment.seeds` that no parameter takes goes to all of them, as it would by hand.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import inspect
+import random
+import sys
+from collections.abc import Collection
+from typing import Any
+
+from ..hooks import when_imported
+from ..protocol import Values, doubt
+from .arguments import Make, make_object, with_values
+from .generators import GENERATORS, derived_seed, is_loaded, state_of
+
+PLAIN = ("random", "numpy.random")
+"""The generators that get the run's seed if the model does not."""
+MESA = "Mesa's model.random"
+TWINS = (("random", MESA), ("numpy.random", "numba", "torch"))
+"""Generators that make the same stream of one seed."""
+FIRST_SEED = 2_718_281_828
+"""Seed of the import that describes a model. Models set small ones themselves."""
+SEED_TYPES = {
+    "numpy": ("numpy.random", "default_rng"),
+    "random_state": ("numpy.random", "RandomState"),
+    "random": ("random", "Random"),
+}
+
+
+def with_seeds(given: Values, seeds: Values, make: Make = make_object) -> Values:
+    """Return parameters with seeds at their dotted places. Each has its `seed_type` and its value."""
+    values = {}
+    for dotted, (kind, seed) in seeds.items():
+        module, maker = SEED_TYPES.get(kind, ("", ""))
+        values[dotted] = (
+            make(getattr(importlib.import_module(module), maker), seed) if maker else seed
+        )
+    return with_values(given, values)
+
+
+class Seeds:
+    """The global generators of this process, also those of libraries that are imported later."""
+
+    def __init__(self) -> None:
+        self._seed, self._n_models = FIRST_SEED, 0
+        self._holder = "globals"
+        """What has the run's seed: `parameter`, `mesa` or `globals`."""
+        self._is_shared = False
+        self._states: dict[str, str] = {}
+        self._shared_states: dict[str, str] = {}
+        """The state in which a shared seed has left each generator."""
+        self._mesa_random: random.Random | None = None
+        self._derived: dict[tuple[int, str], int] = {}
+        self.drawn_at_import: list[str] = []
+        self.of_mesa: int | None = None
+        """The seed for the run's first Mesa model, if any of its Mesa models had none."""
+        for name in GENERATORS:
+            when_imported(name, self._add)
+        when_imported("mesa.model", self._seed_mesa)
+
+    def expect(self, seed: int) -> None:
+        """Derive the seeds of a run before its fork, in which the first hash would be slow."""
+        self._derived = {(seed, name): derived_seed(seed, name) for name in self._states}
+
+    def start(self, seed: int, *, is_passed: bool, is_shared: bool) -> None:
+        """Seed the generators for a run. `is_passed` says that a parameter takes the seed.
+
+        With `is_shared`, all get the same seed. Replays of runs before 0.3.0 ask for that too.
+        """
+        self._seed, self._is_shared, self._n_models = seed, is_shared, 0
+        self._holder = "parameter" if is_passed else "globals"
+        self.drawn_at_import, self.of_mesa = [], None
+        self._shared_states, self._mesa_random = {}, None
+        self._seed_globals()
+
+    def used(self) -> dict[str, str]:
+        """Return the state of each generator that has changed since it was first seeded."""
+        states = {name: state_of(name) for name in self._states}
+        return {name: state for name, state in states.items() if state != self._states[name]}
+
+    def warnings(self) -> list[Values]:
+        """Warn of generators from which the run has drawn the same stream, since they share a seed."""
+        if not self._is_shared:
+            return []
+        drawn = {name for name, state in self._shared_states.items() if state_of(name) != state}
+        if self._mesa_random and self._mesa_random.getstate() != self._first_state():
+            drawn.add(MESA)
+        text = "The model draws from generators that got the same seed, and so are not independent: {subjects}"
+        advice = "Draw from one of them only, or give the model a parameter `seed`."
+        groups = ([name for name in twins if name in drawn] for twins in TWINS)
+        return [doubt("same-stream", text, names, advice) for names in groups if len(names) > 1]
+
+    def after_import(self, used: dict[str, str]) -> None:
+        """Seed the generators again, except those that the import has drawn from with this seed.
+
+        `used` has the states after an import with another seed. The same state now means that the
+        code sets a constant seed, which would make all replicates equal.
+        """
+        drawn = [name for name in self._states if name in used and state_of(name) != used[name]]
+        self._n_models, self.drawn_at_import = 0, drawn
+        self._seed_globals(keep=drawn)
+
+    def _add(self, module: Any) -> None:
+        name = module.__name__
+        if is_loaded(name):
+            self._seed_global(name)
+            self._states[name] = state_of(name)
+
+    def _seed_of(self, name: str) -> int:
+        is_plain = self._holder == "globals" and name in PLAIN
+        if is_plain or self._is_shared:
+            return self._seed
+        return self._derived.get((self._seed, name)) or derived_seed(self._seed, name)
+
+    def _seed_globals(self, keep: Collection[str] = ()) -> None:
+        for name in self._states:
+            if name not in keep:
+                self._seed_global(name)
+
+    def _seed_global(self, name: str) -> None:
+        GENERATORS[name].seed(sys.modules[name], self._seed_of(name))
+        if self._is_shared:
+            self._shared_states[name] = state_of(name)
+
+    def _first_state(self) -> object:
+        return random.Random(self._seed).getstate()  # noqa: S311 # nosec B311
+
+    def _seed_for_mesa(self) -> int:
+        """Return the seed of a Mesa model that has none. The first gets the run's, if that is free."""
+        if self._n_models > 1:
+            self.of_mesa = (
+                derived_seed(self._seed, "mesa") if self.of_mesa is None else self.of_mesa
+            )
+            return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311 # nosec B311
+        if self._holder == "globals" and not self._is_shared and self._are_globals_unused():
+            self._holder = "mesa"
+            self._seed_globals(keep=self._states.keys() - PLAIN)
+        is_free = self._holder == "mesa" or self._is_shared
+        self.of_mesa = self._seed if is_free else derived_seed(self._seed, "mesa")
+        return self.of_mesa
+
+    def _are_globals_unused(self) -> bool:
+        if random.getstate() != self._first_state():
+            return False
+        numpy = sys.modules.get("numpy.random")
+        if numpy is None:
+            return True
+        now, first = numpy.get_state(), numpy.RandomState(self._seed).get_state()
+        return bool((now[1] == first[1]).all()) and now[2:] == first[2:]
+
+    def _seed_mesa(self, module: Any) -> None:
+        """Give a seed to Mesa models that would take one from the operating system."""
+        base = module.Model
+        initialise, create = base.__init__, base.__new__
+
+        @functools.wraps(initialise)
+        def since_mesa_3(model: Any, *arguments: Any, **keywords: Any) -> None:
+            self._n_models += 1
+            scenario = keywords.get("scenario")
+            if keywords.get("seed") is None and keywords.get("rng") is None:
+                if scenario is None or inspect.isclass(scenario):
+                    keywords["rng"] = self._seed_for_mesa()
+                elif scenario.rng is None:
+                    scenario.rng = self._seed_for_mesa()
+            initialise(model, *arguments, **keywords)
+            if self._is_shared and model.random.getstate() == self._first_state():
+                self._mesa_random = model.random
+
+        def before_mesa_3(cls: Any, *arguments: Any, **keywords: Any) -> Any:
+            self._n_models += 1
+            state, model = random.getstate(), create(cls, *arguments, **keywords)
+            # Mesa 2 draws a seed from the global generator, which is seeded.
+            if keywords.get("seed") is None and random.getstate() == state:
+                return create(cls, *arguments, **dict(keywords, seed=self._seed_for_mesa()))
+            return model
+
+        parameters = inspect.signature(initialise).parameters
+        if "rng" in parameters:
+            base.__init__ = since_mesa_3
+        elif "__new__" in vars(base):
+            base.__new__ = staticmethod(before_mesa_3)
+        if "scenario" in parameters and "seed" not in parameters:
+            self._seed_scenarios(module.Scenario)
+
+    def _seed_scenarios(self, base: Any) -> None:
+        """Give a seed to the scenarios of Mesa 4, which make the generator before the model does."""
+        initialise = base.__init__
+
+        @functools.wraps(initialise)
+        def seeded(scenario: Any, *, rng: Any = None, **keywords: Any) -> None:
+            if rng is None:
+                self._n_models += 1
+                rng = self._seed_for_mesa()
+            initialise(scenario, rng=rng, **keywords)
+
+        base.__init__ = seeded

@@ -1,0 +1,394 @@
+"""Advance a model step by step, as its library does."""
+
+from __future__ import annotations
+
+import copy
+import math
+from collections.abc import Callable, Collection, Iterator, Mapping
+from numbers import Real
+from operator import methodcaller
+from typing import Any
+
+from ..hooks import is_from
+from ..messages import Request
+from ..protocol import NeedsWrapper, Values, doubt
+from ..reading.agent_tables import Block, Members, final_agents, tables_of
+from ..reading.attributes import (
+    agents_in_arrays,
+    all_attributes,
+    attributes_as_tables,
+    members_now,
+    named_attributes,
+    values_now,
+)
+from ..reading.collections_log import catch_up, clock_of, notes_of
+from ..reading.collectors import Collector, collectors_of, newest, random_state, undisturbed
+from ..reading.kept_tables import Table
+from ..reading.recorders import recorded, recorded_tables, recorder_of
+from ..reading.report import Report, summarise
+
+FROM_ATTRIBUTES = doubt(
+    "from-attributes",
+    "The model reports no metrics, so its numeric attributes are used",
+    advice="Choose among them with collect.attributes=[NAME,...].",
+)
+ONLY_AGENTS = doubt(
+    "only-agents",
+    "The only metric is the number of agents",
+    advice="Add a DataCollector to the model, "
+    "or name its results with collect.attributes=[NAME,...].",
+)
+DRAWS_CHECKED_EVERY = 20
+DRAWING_METRICS = doubt(
+    "metrics-draw",
+    "metrics() draws random numbers and is called after every step, so results differ from those "
+    "of a loop that calls it only at the end",
+    advice="Give it a generator of its own.",
+)
+NO_FLAG = doubt(
+    "running-not-boolean",
+    "`running` is not a boolean, so runs went on after it had become 0",
+    advice="If that means the end, set stop_when='not running', and otherwise stop_when=never.",
+)
+PLAIN_STEP = methodcaller("step")
+END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
+
+
+class Driver:
+    """A model with `step()`, and all that is known about its run so far."""
+
+    def __init__(
+        self,
+        model: Any,
+        request: Request,
+        parameters: Collection[str] = (),
+        simulator: Any = None,
+        call_step: Callable[[Any], Any] = PLAIN_STEP,
+    ) -> None:
+        self.model, self.parameters, self.call_step = model, set(parameters), call_step
+        self.attributes, binding = request["collect"]["attributes"], request["binding"]
+        self.stop_when, self.read_again = binding["stop_when"], binding["read_again"]
+        self.looks_for_end = "stop_when" in binding["guessed"]
+        self.source = "attributes"
+        """Where the metrics of the last step came from."""
+        held = [*getattr(model, "__dict__", {}).values(), simulator]
+        self.simulator = next((each for each in held if _drives(each, model)), None)
+        self.report = Report()
+        self.length = 0
+        """Steps that the model has taken."""
+        self.collectors: list[Collector] = []
+        self.returned: Mapping[str, Any] = {}
+        self.signals: list[bool] = []
+        """The different truth values that `step()` has returned, in order."""
+        self.reported: Values | None = None
+        """What `metrics()` and the named attributes gave after the last step."""
+        self.every, self.members = request["collect"].get("every"), Members()
+        self.may_read_again = request["collect"].get("again") is not False
+        self.reads_arrays = "arrays" in binding.get("corrections", ())
+        self.types: dict[Any, str] = {}
+        self.array_names: list[str] = []
+        self.behind: list[Collector] = []
+        """At the end: the collectors that the model has used in some steps, but not in the last."""
+
+    @property
+    def running(self) -> bool:
+        """Whether the model wants to go on."""
+        if self.stop_when == "not running":
+            return bool(optional(self.model, "running", True))
+        if (
+            self.stop_when is None
+        ):  # the trial has seen no flag, but the model may set one at its end
+            value = optional(self.model, "running", True)
+            return bool(value) or not is_boolean(value)
+        if self.stop_when == "never":
+            return True
+        negation, _, name = self.stop_when.rpartition(" ")
+        return bool(named_attributes(self.model, [name], "stop_when")[name]) == bool(negation)
+
+    def would_go_on(self, horizon: int) -> bool:
+        """Return whether only the horizon has ended the run."""
+        return self.length >= horizon and self.running
+
+    def step(self) -> Values:
+        """Take one step and return its metrics."""
+        if self.looks_for_end:
+            self._expect_no_end()
+        if not self.length and self.every and self.attributes:
+            initial = members_now(self.model, self.attributes)
+            if self.reads_arrays:
+                initial.update(self._arrays(values_now(self.model, self.attributes), initial))
+            self.members.note(clock_of(self.model, 0), initial, self.every)
+        for collector in (
+            self.collectors if self.length and self.collectors else self.find_collectors()
+        ):
+            catch_up(collector.collector, self.model)
+            collector.before_step()
+        if self.simulator is not None:
+            self.simulator.run_for(1)
+        elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
+            if recorder_of(self.model):
+                self._recorded_types()
+            self.model.run_for(1)
+        else:
+            returned = self.call_step(self.model)
+            self.returned = (
+                returned if returned is not None and isinstance(returned, Mapping) else {}
+            )
+            if returned is not None and is_boolean(returned) and returned not in self.signals:
+                self.signals.append(bool(returned))
+        self.length += 1
+        self.reported = self._reported()
+        collectors = self.find_collectors()
+        if self.reported and not collectors:
+            return self.reported
+        is_declared = "*" in self.read_again
+        collected = {
+            each.name: each.after_step(
+                is_read_again=is_declared or each.name in self.read_again, is_declared=is_declared
+            )
+            for each in collectors
+        }
+        return self._metrics(collected)
+
+    def final(self) -> Values:
+        """Return the metrics at the end of the run."""
+        if self.reported is None:
+            self.reported = self._reported()
+        collectors = self.find_collectors()
+        self.behind = [each for each in collectors if each.current is None and each.is_periodic]
+        metrics = self._metrics(
+            {each.name: each.final(may_read_again=self.may_read_again) for each in collectors}
+        )
+        if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
+            self.report.warn(ONLY_AGENTS)
+        return metrics
+
+    def last_collected(self, final: Values) -> Values:
+        """Return the model's own last values of the `final` metrics that were read some steps later."""
+        if not self.behind or not self.may_read_again:
+            return {}
+        own = {
+            c.name: newest(c.collector if c in self.behind else c.current) for c in self.collectors
+        }
+        earlier = self._metrics(own)
+        return {k: v for k, v in earlier.items() if math.isfinite(v) and v != final.get(k, v)}
+
+    def tables(self) -> Iterator[tuple[str, Table]]:
+        """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
+        self.members.expect_known(self.report)
+        collectors, spares = collectors_of(self.model), Values()
+        for each in self.collectors:
+            catch_up(each.collector, self.model)
+            if each.current is None or each.current is each.collector:
+                continue
+            if newest(each.collector):
+                is_first = each.name == next(iter(collectors))
+                spares["" if is_first else f"{each.name}."] = each.current
+            else:
+                collectors[each.name] = unused = copy.copy(each.current)
+                unused.model_vars = each.collector.model_vars
+                notes_of(unused).pop("members", None)  # ours have every step
+        yield from tables_of(self.model, collectors, self.members.tables, self.every)
+        yield from final_agents(self.model, spares)
+        lost = [
+            name
+            for name in self.attributes
+            if name in self.array_names
+            or any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
+        ]
+        yield from attributes_as_tables(self.model, lost)
+        if not collectors and (recorder := recorder_of(self.model)):
+            yield from recorded_tables(recorder, self.model, self._recorded_types())
+
+    def _recorded_types(self) -> dict[Any, str]:
+        """Return the class of each agent so far, by its id. A DataRecorder does not keep it."""
+        self.types.update(
+            (a.unique_id, type(a).__name__) for a in optional(self.model, "agents", ())
+        )
+        return self.types
+
+    def _named(self) -> Values:
+        """Return the attributes that `collect.attributes` names, and keep those of agents."""
+        members: dict[str, Block] = {}
+        values = named_attributes(self.model, self.attributes, members=members)
+        for table, block in self._arrays(values, members).items() if self.reads_arrays else ():
+            members[table] = block
+            values.update({name: summarise(column) for name, column in block.columns.items()})
+        step = clock_of(self.model, 0) or self.length  # in Mesa 2, the clock may stand still
+        self.members.note(step, members, self.every)
+        return values
+
+    def _arrays(self, values: Values, members: Collection[str]) -> dict[str, Block]:
+        """Return the named arrays as a table. It is `agents`, unless the model has others."""
+        if (block := agents_in_arrays(values, self.array_names)) is None:
+            return {}
+        self.array_names = list(block.columns)
+        has_others = "agents" in members or any(
+            getattr(each, "agent_reporters", None) or getattr(each, "agenttype_reporters", None)
+            for each in collectors_of(self.model).values()
+        )
+        return {"arrays" if has_others else "agents": block}
+
+    def readings(self) -> list[Values]:
+        """Return the metrics of a model that has run itself: as last collected, and as of now."""
+        collectors = self.find_collectors()
+        self.reported = self._reported()
+        last = {each.name: newest(each.collector) for each in collectors}
+        now = {each.name: newest(each.collect_now()) for each in collectors}
+        return [self._metrics(last), self._metrics(now)]
+
+    def _expect_no_end(self) -> None:
+        """Warn if the model shows a sign of its end that the binding does not follow."""
+        if len(self.signals) > 1:
+            self.report.warn(
+                doubt(
+                    "steps-after-signal",
+                    "The model took steps after step() had returned {subject}",
+                    [str(self.signals[1])],
+                    "If that means the end, name an attribute that says so: stop_when=NAME. "
+                    "Otherwise set stop_when=never.",
+                )
+            )
+        for name in ("running", *END_FLAGS):
+            try:
+                value = getattr(self.model, name, None)
+            except Exception:  # noqa: BLE001 - a property that the model never asks in this state
+                value = None
+            if value is None:
+                continue
+            if name == "running" and isinstance(value, Real) and not value:
+                self.report.warn(NO_FLAG)
+            elif name != "running" and is_boolean(value) and value:
+                self.report.warn(
+                    doubt(
+                        "steps-after-flag",
+                        "The model took steps after `{subject}` was true",
+                        [name],
+                        f"If that means the end, set stop_when={name}, and otherwise stop_when=never.",
+                    )
+                )
+
+    def find_collectors(self) -> list[Collector]:
+        """Return the model's collectors, or none if it has `metrics()`."""
+        if not callable(optional(self.model, "metrics", None)):
+            known = {id(each.collector): each for each in self.collectors}
+            self.collectors = [
+                known.get(id(found)) or Collector(name, found, self.model, self.report)
+                for name, found in collectors_of(self.model).items()
+            ]
+        return self.collectors
+
+    def _reported(self) -> Values:
+        own, values = optional(self.model, "metrics", None), {}
+        if callable(own):
+            is_checked = self.length % DRAWS_CHECKED_EVERY == 2  # the first call may import NumPy
+            before = random_state(self.model) if is_checked else None
+            returned = own()
+            if is_checked and random_state(self.model) != before:
+                self.report.warn(DRAWING_METRICS)
+            values, self.source = self.report.flatten(returned), "metrics"
+            if not values:
+                raise NeedsWrapper(
+                    f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
+                )
+        elif not self.collectors:
+            values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
+            self.source = "step" if values else "attributes"
+            if (
+                not values
+                and hasattr(type(self.model), "run_for")
+                and (recorder := recorder_of(self.model))
+            ):
+                values, self.source = self.report.flatten(recorded(recorder)), "recorder"
+        else:
+            self.source = "collectors"
+        if not self.attributes:
+            return values
+        return {**self.report.flatten(self._named()), **values}
+
+    def _has_model_numbers(self) -> bool:
+        names = (name for each in self.collectors for name in each.collector.model_vars)
+        return any(name not in self.report.dropped for name in names)
+
+    def _metrics(self, collected: dict[str, Values]) -> Values:
+        metrics, taken = dict(self.reported or {}), set[str]()
+        for each in self.collectors:
+            names = {*each.collector.model_vars, *getattr(each.collector, "agent_reporters", ())}
+            values = collected[each.name]
+            metrics.update(self.report.flatten({each.name: values} if names & taken else values))
+            taken |= names
+        if self.reported or self._has_model_numbers():
+            return metrics
+        if not taken - self.report.dropped and not metrics:
+            with undisturbed(self.model):
+                found = all_attributes(self.model, self.parameters, self.report, has_series=False)
+            metrics = self.report.flatten(found)
+            if metrics:
+                self.report.warn(FROM_ATTRIBUTES)
+        if hasattr(optional(self.model, "agents", None), "__len__"):
+            metrics["agents"] = float(len(self.model.agents))
+        return metrics
+
+
+def optional(model: Any, name: str, default: Any) -> Any:
+    """Return an attribute that a model may lack. Its `__getattr__` may say so with a `KeyError`."""
+    try:
+        return getattr(model, name, default)
+    except KeyError:
+        if hasattr(type(model), name):  # a property that has failed
+            raise
+        return default
+
+
+def is_boolean(value: Any) -> bool:
+    """Return whether a value is a boolean of Python or NumPy."""
+    return type(value).__name__ in ("bool", "bool_")
+
+
+def _drives(simulator: Any, model: Any) -> bool:
+    return hasattr(type(simulator), "run_for") and getattr(simulator, "model", None) is model
+
+
+class AgentPyDriver(Driver):
+    """An AgentPy model after `sim_setup()`. This takes the same steps as its `run()`."""
+
+    def would_go_on(self, horizon: int) -> bool:
+        """Return whether the run has reached the horizon, where AgentPy itself clears `running`."""
+        return self.length >= horizon
+
+    def step(self) -> Values:
+        """Take one step and return what was recorded in it."""
+        self.model.sim_step()
+        self.length += 1
+        return self._recorded(since=self.model.t)
+
+    def final(self) -> Values:
+        """Return what the model reports at its end, and the last records."""
+        self.model.end()
+        reported = self.report.flatten(reporters_of(self.model))
+        return {**reported, **self._recorded(since=0), **reported}
+
+    def _recorded(self, since: int) -> Values:
+        values = self._named()
+        for kind, logs in self.model._logs.items():  # noqa: SLF001
+            columns: dict[str, dict[int, list[Any]]] = {}
+            for log in logs.values():
+                for name in (name for name in log if name != "t"):
+                    for time, value in zip(reversed(log["t"]), reversed(log[name])):
+                        if time < since:
+                            break
+                        if value is not None:
+                            columns.setdefault(name, {}).setdefault(time, []).append(value)
+                            break
+            for name, by_time in columns.items():
+                newest = by_time[max(by_time)]
+                if kind == self.model.type:
+                    values[name] = newest[0]
+                else:
+                    values[f"{kind}.{name}"] = summarise(newest)
+        return self.report.flatten(values)
+
+
+def reporters_of(model: Any) -> Values:
+    """Return what an AgentPy model has reported, without the seed that AgentPy adds."""
+    return {name: value for name, value in model.reporters.items() if name != "seed"}

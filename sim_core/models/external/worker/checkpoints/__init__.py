@@ -1,0 +1,1 @@
+"""Save a running model, and restore it."""

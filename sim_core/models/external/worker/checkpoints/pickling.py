@@ -1,0 +1,339 @@
+"""Pickle a running model so that the copy behaves like the original.
+
+Beyond `pickle`, this keeps lambdas, local classes, weak references and views of arrays. cloudpickle
+would give a lambda its own copy of global and enclosed variables, which changes results.
+"""
+
+from __future__ import annotations
+
+import gc
+import importlib
+import itertools
+import marshal
+import os
+import pickle  # noqa: TID251 # nosec B403
+import random
+import sys
+import types
+import weakref
+from collections import OrderedDict
+from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
+from functools import cache, partial
+from typing import Any
+
+from ..protocol import WORKER
+from . import idle_objects
+from .containers import expect_restorable
+from .obstacles import Obstacle, attributes_of, refused
+from .spatial_index import SavedIndexes
+
+FOLDERS = ("calling", "reading", "checkpoints")
+FUNCTION_STATE = ("__defaults__", "__kwdefaults__", "__dict__", "__qualname__", "__module__")
+MIN_RAW_BYTES = 2**12
+"""Arrays from this size on are written after the pickle. Pickle would keep a copy of each."""
+Reducer = Callable[[Any], Any]
+
+
+def dump(
+    value: Any,
+    file: Any,
+    own_modules: Collection[str],
+    variables: Iterable[Any] = (),
+    *,
+    has_threads: bool = False,
+) -> None:
+    """Write a value to a file. `variables` are the parts of it that the model's modules hold.
+
+    Raises:
+        Obstacle: a part cannot be saved, or its copy would behave differently.
+    """
+    pickler = _Pickler(file, own_modules, has_threads=has_threads)
+    try:
+        pickler.dump_all(value)
+    except Obstacle:
+        raise
+    except Exception as error:
+        raise refused(pickler.latest, error) from error
+    expect_restorable([*variables, *pickler.held], pickler.addresses)
+    pickler.indexes.expect_no_addresses(pickler.addresses)
+    for array in reversed(pickler.arrays):  # each is found by its distance from the end
+        file.write(_bytes_of(array))
+
+
+def load(file: Any) -> Any:
+    """Return the value that `dump` has written to a buffered file. This executes code from it."""
+    return _Unpickler(file).load()[0]
+
+
+class _Unpickler(pickle.Unpickler):  # nosec B301
+    def __init__(self, file: Any) -> None:
+        super().__init__(file)
+        self._file = file
+
+    def find_class(self, module: str, name: str) -> Any:
+        package, _, own = module.partition(".")
+        if package == __name__.partition(".")[0]:  # until 0.4.0, the worker had no folders
+            folders = (f for f in FOLDERS if os.access(f"{WORKER}/{f}/{own}.py", os.F_OK))
+            module = ".".join([package, *folders, own])
+        found = super().find_class(module, name)
+        return partial(found, self._file) if found is _read_array else found
+
+
+def _read_array(file: Any, from_end: int, shape: Any, dtype: Any, order: str) -> Any:
+    array, position = importlib.import_module("numpy").empty(shape, dtype, order), file.tell()
+    file.seek(-from_end, os.SEEK_END)
+    file.readinto(_bytes_of(array))
+    file.seek(position)
+    return array
+
+
+def _bytes_of(array: Any) -> Any:
+    return array.ravel("K").view("u1")
+
+
+class _Pickler(pickle.Pickler):
+    def __init__(self, file: Any, own_modules: Collection[str], *, has_threads: bool) -> None:
+        super().__init__(file, protocol=5)
+        self.arrays: list[Any] = []
+        """Those whose content is not in the pickle."""
+        self._raw_bytes = 0
+        self.latest: Any = None
+        """The object whose turn it is, and so the one that an error is about."""
+        self.addresses: set[int] = set()
+        self.held: list[Any] = []
+        """The attributes of the model's own objects."""
+        self.indexes = SavedIndexes()
+        self._own, self._has_threads = own_modules, has_threads
+        self._shared = {id(value): name for name, value in _shared_objects().items()}
+        self._unfilled: list[Any] = []
+
+    def dump_all(self, value: Any) -> None:
+        """Write a value, then the attributes of its plain objects, one generation after the other.
+
+        Following a grid from neighbour to neighbour would exceed the limit of recursion.
+        """
+        self.dump((value, _Rest()))
+
+    def reducer_override(self, value: Any) -> Any:
+        kind: Any = type(value)
+        if kind is _Rest:
+            return list, (), None, self._fillings()
+        if id(value) in self._shared:
+            return _shared_object, (self._shared[id(value)],)
+        if isinstance(value, type):
+            return NotImplemented if _is_importable(value) else _reduce_class(value)
+        self.latest, is_own = value, kind.__module__ in self._own
+        self.addresses.add(id(value))
+        idle_objects.expect_no_log_store(value)
+        if is_own:
+            self.held += [part for _, part in attributes_of(value)]
+        if _is_plain(kind, is_own=is_own):
+            if kind.__hash__ not in (None, object.__hash__):  # a set needs its attributes at once
+                return _then(_blank, (kind,), _set_attributes, _attributes(value))
+            self._unfilled.append(value)
+            return _blank, (kind,)
+        if kind.__name__ == "ndarray":
+            return _reduce_view(value) or self._reduce_array(value)
+        return REDUCERS[kind](value) if kind in REDUCERS else self._reduce_resource(value)
+
+    def _reduce_array(self, array: Any) -> Any:
+        is_raw = type(array).__module__ == "numpy" and array.nbytes >= MIN_RAW_BYTES
+        if not is_raw or array.dtype.hasobject or not array.flags.forc:
+            return array.__reduce_ex__(4)  # with protocol 5, it would not own its memory
+        self.arrays.append(array)
+        self._raw_bytes += array.nbytes
+        order = "C" if array.flags.c_contiguous else "F"
+        return _read_array, (self._raw_bytes, array.shape, array.dtype, order)
+
+    def _reduce_resource(self, value: Any) -> Any:
+        """Save an object that stands for something outside Python, if it is of a known kind."""
+        kind = type(value)
+        if (state := self.indexes.state_of(value)) is not None:
+            return _then(_blank, (kind,), _set_all, state)
+        if kind in idle_objects.LOCKS:
+            return idle_objects.reduce_lock(value, has_threads=self._has_threads)
+        if kind.__module__ not in self._own and idle_objects.is_closed_file(value):
+            return idle_objects.reduce_closed_file(value)
+        return NotImplemented
+
+    def _fillings(self) -> Iterable[Any]:
+        # Pickle asks for one item ahead of writing, so two blanks pass before the end is certain.
+        while self._unfilled:
+            generation, self._unfilled = self._unfilled, []
+            yield from (_Filling(generation), None, None)
+
+
+class _Rest:
+    """Stands for the attributes that are still to be written."""
+
+
+class _Filling:
+    """Gives blank objects their attributes when it is loaded."""
+
+    def __init__(self, values: list[Any]) -> None:
+        self.values = values
+
+    def __reduce__(self) -> Any:
+        return _fill, ([(value, _attributes(value)) for value in self.values],)
+
+
+def _fill(pairs: list[tuple[Any, Any]]) -> None:
+    for value, attributes in pairs:
+        _set_attributes(value, attributes)
+
+
+@cache
+def _is_plain(kind: type, *, is_own: bool) -> bool:
+    """Return whether an object of Mesa or of the model is no more than its attributes.
+
+    Mesa's own way to pickle is passed over: it loses property layers and changed connections.
+    """
+    bases = kind.__mro__[:-1]
+    others = [base for base in bases if base.__module__.partition(".")[0] != "mesa"]
+    hooks = {"__reduce__", "__reduce_ex__", "__getstate__", "__setstate__", "__new__"}
+    return (is_own or len(others) < len(bases)) and all(hooks.isdisjoint(vars(b)) for b in others)
+
+
+@cache
+def _slots(kind: type) -> list[Any]:
+    members = (member for base in kind.__mro__ for member in vars(base).values())
+    return [member for member in members if isinstance(member, types.MemberDescriptorType)]
+
+
+def _blank(kind: type) -> Any:
+    return object.__new__(kind)
+
+
+def _attributes(value: Any) -> tuple[Any, dict[int, Any]]:
+    slots = {}
+    kind: type = type(value)
+    for index, slot in enumerate(_slots(kind)):
+        with suppress(AttributeError):  # not set
+            slots[index] = slot.__get__(value)
+    return getattr(value, "__dict__", None), slots
+
+
+def _set_attributes(value: Any, attributes: tuple[Any, dict[int, Any]]) -> None:
+    named, slots = attributes
+    kind: type = type(value)
+    if named is not None:
+        object.__setattr__(value, "__dict__", named)
+    for index, content in slots.items():
+        _slots(kind)[index].__set__(value, content)
+
+
+def _shared_objects() -> dict[str, Any]:
+    """Return the objects of which a process has one, and the types that pickle cannot name."""
+    shared = {"random": random.random.__self__, "stdout": sys.stdout, "stderr": sys.stderr}  # type: ignore[attr-defined]
+    if "numpy.random" in sys.modules:
+        shared["numpy.random"] = sys.modules["numpy.random"].rand.__self__
+    kinds = ("MethodType", "CellType", "MappingProxyType", "FunctionType")
+    return shared | {name: getattr(types, name) for name in kinds}
+
+
+def _shared_object(name: str) -> Any:
+    if name == "numpy.random":
+        importlib.import_module(name)
+    return _shared_objects()[name]
+
+
+def _is_importable(value: Any) -> bool:
+    found: Any = sys.modules.get(value.__module__)
+    for name in value.__qualname__.split("."):
+        found = getattr(found, name, None)
+    return found is value or value.__module__ == "builtins"
+
+
+def _then(create: Any, arguments: tuple[Any, ...], fill: Any, state: Any) -> tuple[Any, ...]:
+    """Return a reduction in two phases, so that the state can refer to the object."""
+    return create, arguments, state, None, None, fill
+
+
+def _set_all(target: Any, values: dict[str, Any]) -> None:
+    for name, value in values.items():
+        setattr(target, name, value)
+
+
+def _update(target: Any, items: list[Any]) -> None:
+    target.update(items)
+
+
+def _reduce_class(kind: type) -> Any:
+    made = (types.MemberDescriptorType, types.GetSetDescriptorType)
+    members = {n: v for n, v in vars(kind).items() if n != "_abc_impl" and not isinstance(v, made)}
+    first = {name: members.pop(name) for name in ("__slots__", "__module__") if name in members}
+    return _then(type(kind), (kind.__name__, kind.__bases__, first), _set_all, members)
+
+
+def _reduce_function(function: Any) -> Any:
+    if _is_importable(function):
+        return NotImplemented
+    module = sys.modules.get(function.__globals__.get("__name__"))
+    is_of_module = getattr(module, "__dict__", None) is function.__globals__
+    parts = marshal.dumps(function.__code__), module if is_of_module else function.__globals__
+    state = {name: getattr(function, name) for name in FUNCTION_STATE}
+    return _then(_function, (*parts, function.__name__, function.__closure__), _set_all, state)
+
+
+def _function(code: bytes, scope: Any, name: str, closure: Any) -> Any:
+    variables = scope if isinstance(scope, dict) else vars(scope)
+    return types.FunctionType(marshal.loads(code), variables, name, None, closure)  # noqa: S302  # nosec B302
+
+
+def _reduce_cell(cell: Any) -> Any:
+    try:
+        return _then(types.CellType, (), _set_all, {"cell_contents": cell.cell_contents})
+    except ValueError:  # not assigned yet
+        return types.CellType, ()
+
+
+def _reduce_reference(reference: Any) -> Any:
+    target = reference()
+    return (_dead_reference, ()) if target is None else (type(reference), (target,))
+
+
+def _dead_reference() -> Any:
+    return weakref.ref(_Rest())
+
+
+def _reduce_view(array: Any) -> Any:
+    """Keep an array a view of another, so that writing to one still changes both."""
+    base = array.base
+    if type(base) is not type(array) or not base.flags.forc or array.size == 0:
+        return None
+    offset = array.ctypes.data - base.ctypes.data
+    return type(array), (array.shape, array.dtype, base, offset, array.strides)
+
+
+def _reduce_count(counter: Any) -> Any:
+    """Read a counter from its text, `count(5)`: Python 3.14 no longer pickles it."""
+    numbers = repr(counter).partition("(")[2].rstrip(")").split(",")
+    return itertools.count, tuple(float(n) if "." in n else int(n) for n in numbers)
+
+
+def _dict_view_reducer(method: Any) -> Reducer:
+    """Keep `keys()`, `values()` or `items()` a view of its dict, which is all that it refers to."""
+    return lambda view: (method, tuple(gc.get_referents(view)))
+
+
+REDUCERS: dict[type, Reducer] = {
+    **{
+        type(getattr(kind(), name)()): _dict_view_reducer(getattr(kind, name))
+        for kind in (dict, OrderedDict)
+        for name in ("keys", "values", "items")
+    },
+    types.FunctionType: _reduce_function,
+    types.CellType: _reduce_cell,
+    types.MethodType: lambda method: (types.MethodType, (method.__func__, method.__self__)),
+    types.ModuleType: lambda module: (importlib.import_module, (module.__name__,)),
+    types.MappingProxyType: lambda proxy: (types.MappingProxyType, (dict(proxy),)),
+    property: lambda found: (property, (found.fget, found.fset, found.fdel)),
+    classmethod: lambda method: (classmethod, (method.__func__,)),
+    staticmethod: lambda method: (staticmethod, (method.__func__,)),
+    itertools.count: _reduce_count,
+    weakref.ref: _reduce_reference,
+    weakref.WeakMethod: _reduce_reference,
+    weakref.WeakKeyDictionary: lambda weak: _then(type(weak), (), _update, list(weak.items())),
+    weakref.WeakValueDictionary: lambda weak: _then(type(weak), (), _update, list(weak.items())),
+}

@@ -1,0 +1,268 @@
+"""Run a model's steps with checkpoints, or from one.
+
+The checkpoint of a step is a snapshot from a few steps earlier, and evidence of the steps since.
+A resumed run must repeat them exactly. So nothing is simulated beyond a checkpoint to make it.
+"""
+
+from __future__ import annotations
+
+import base64
+import gc
+import hashlib
+import inspect
+import io
+import json
+import os
+import random
+import stat
+import sys
+import time
+import zlib
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import IO, Any
+
+from .. import opened
+from ..calling.generators import generator_states, set_generator_states, state_of
+from ..calling.loading import own_modules
+from ..calling.stepping import Driver
+from ..messages import Request, Response
+from ..protocol import Unusable, Values, doubt
+from ..reading.collections_log import DATA, lacks_earlier_values
+from ..reading.collectors import collectors_of
+from . import global_state, pickling, state_file, written
+from .containers import sets_by_address
+from .idle_objects import other_threads_run
+from .obstacles import SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
+from .spatial_index import refusing_emptied
+
+CHECKED_STEPS = 3
+FIRST_SECONDS = 10.0
+"""Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
+TIME_SHARE = 0.01
+"""Share of a run's time that such checkpoints may take."""
+IN_FILE = b""
+"""Stands for a snapshot that is too large for a response."""
+MAX_NAMED_SETS = 3
+SAVED, FAILED, WARNED = range(3)
+"""Exit codes of the process that takes a snapshot."""
+
+
+class Schedule:
+    """Decides when to take a snapshot."""
+
+    def __init__(self, every: int | None, horizon: int, now: float) -> None:
+        self.every, self.horizon = every, horizon
+        self._began, self._due = now, now + FIRST_SECONDS
+        self._cost = 0.0
+
+    def checkpoint_after(self, step: int, now: float) -> int | None:
+        """Return the step of the checkpoint that needs a snapshot after this step, if any."""
+        end = min(step + CHECKED_STEPS, self.horizon)
+        if self.every:
+            due = min(step - step % self.every + self.every, self.horizon)
+            return due if due <= end else None
+        is_long = now - self._began >= max(FIRST_SECONDS, self._cost / TIME_SHARE)
+        return end if now >= self._due or (end == self.horizon and is_long) else None
+
+    def taken(self, began: float, now: float) -> None:
+        """Note the time of a snapshot."""
+        self._cost = now - began
+        self._due = now + max(FIRST_SECONDS, self._cost / TIME_SHARE)
+
+
+def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Response]:
+    """Yield the metrics of each step until the model stops, and checkpoints."""
+    if request["resume"] is not None:
+        _resume(driver, request["resume"], module)
+        yield {"resumed": True}
+    schedule = Schedule(request["checkpoint_every"], request["steps"], time.monotonic())
+    saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
+    while driver.length < request["steps"] and driver.running:
+        now = time.monotonic()
+        if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
+            take = partial(_snapshot, driver, module, has_threads=other_threads_run())
+            can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
+            try:
+                taken = _in_fork(take) if can_fork else take()
+            except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
+                taken = _failure(str(error))
+            if isinstance(taken, bytes):
+                snapshot, evidence = taken, []
+            else:
+                state_file.discard()
+                driver.report.warn(taken)
+                saves, due = False, None
+            schedule.taken(now, time.monotonic())
+        metrics = driver.step()
+        yield {"step": driver.length, "metrics": metrics}
+        if due is not None:
+            evidence.append(_evidence(driver.model, metrics))
+        if due == driver.length:
+            header = json.dumps({"evidence": evidence, **state_file.place()}).encode()
+            state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
+            response: Response = {"step": due, "checkpoint": state, "opened": opened.report()}
+            yield from state_file.handed_over(response) if snapshot == IN_FILE else [response]
+            due = None
+    if due is not None:  # the model has stopped before
+        state_file.discard()
+
+
+def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
+    """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower."""
+    reading, writing = os.pipe()
+    generators = generator_states()
+    if (child := os.fork()) == 0:
+        set_generator_states(generators)  # Python and Numba seed theirs anew in a fork
+        code = FAILED
+        try:
+            taken = take()
+            with os.fdopen(writing, "wb") as pipe:
+                pipe.write(taken if isinstance(taken, bytes) else json.dumps(taken).encode())
+            code = SAVED if isinstance(taken, bytes) else WARNED
+        finally:
+            os._exit(code)
+    os.close(writing)
+    with os.fdopen(reading, "rb") as answer:
+        content = answer.read()
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if code == WARNED:
+        return dict(json.loads(content))
+    return content if code == SAVED else _failure(f"saving it ended with code {code}")
+
+
+def _snapshot(driver: Driver, module: str, *, has_threads: bool) -> bytes | Values:
+    """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
+    own, variables = set(own_modules(module)), {}
+    try:
+        state = _state(driver, own)
+        variables = state.get("variables", {})
+        writer = state_file.StateWriter()
+        pickling.dump(state, writer, own, variables.values(), has_threads=has_threads)
+        small = writer.finish()
+    except Obstacle as obstacle:
+        return obstacle.warning(_roots(driver, variables))
+    except Exception as error:  # noqa: BLE001 - the model's save() can fail in any way
+        return _failure(f"{type(error).__name__}: {error!s:.200}")
+    return IN_FILE if small is None else zlib.compress(small, 1)
+
+
+def _failure(reason: str) -> Values:
+    return doubt("cannot-save", STARTS_OVER + " {subjects}.", [reason])
+
+
+def _roots(driver: Driver, variables: dict[global_state.Route, Any]) -> list[Named]:
+    """Return where the paths in warnings begin: at the model, and at the variables of modules."""
+    named = [(global_state.path_of(route), value) for route, value in variables.items()]
+    return [(type(driver.model).__name__, driver.model), *named]
+
+
+def _state(driver: Driver, own: set[str]) -> Values:
+    """Return the model, what its code remembers, and the files that it has written."""
+    saved = driver.model.save() if _saves_itself(driver.model) else None
+    state: Values
+    if isinstance(saved, (bytes, bytearray, memoryview)):
+        state = {
+            "saved": bytes(saved),
+            "driver": {"length": driver.length, "report": driver.report, "members": driver.members},
+            "collected": {
+                name: {key: vars(each)[key] for key in DATA if key in vars(each)}
+                for name, each in collectors_of(driver.model).items()
+            },
+        }
+    else:
+        state = {"driver": vars(driver), "variables": global_state.variables(own)}
+    state["generators"], state["written"] = generator_states(), dict(opened.written)
+    state["changes"] = written.saved_changes(state_file.MAX_BYTES)
+    return state
+
+
+def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
+    """Put a new model into the state of a checkpoint.
+
+    Raises:
+        Unusable: it does not repeat the recorded steps.
+    """
+    header, _, snapshot = base64.b64decode(checkpoint["state"]).partition(b"\n")
+    then = json.loads(header)
+    if snapshot == IN_FILE:
+        if not _saves_itself(driver.model):
+            _release_model(driver)
+        file = state_file.open_unnoticed(checkpoint["file"], "rb")
+    else:
+        file = io.BytesIO(zlib.decompress(snapshot))
+    with file, refusing_emptied():
+        state = _loaded(io.BufferedReader(state_file.Relocated(file, then, state_file.place())))
+        _restore(driver, state)
+    for expected in then["evidence"]:
+        if _evidence(driver.model, driver.step()) != expected:
+            raise Unusable(f"a restored run takes other steps{_cause(driver, state, module)}")
+
+
+def _release_model(driver: Driver) -> None:
+    """Free the new model's memory for the saved one, which replaces it and Mesa's counter for it."""
+    counters = getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})
+    counters.clear()
+    driver.model = driver.simulator = None
+    gc.collect()
+
+
+def _loaded(file: IO[bytes]) -> Values:
+    try:
+        return dict(pickling.load(file))
+    except Unusable:
+        raise
+    except Exception as error:
+        reason = f"{type(error).__name__}: {error!s:.200}".partition("\n")[0]
+        raise Unusable(f"an object does not load ({reason}), so {SAVE_YOURSELF}") from error
+
+
+def _restore(driver: Driver, state: Values) -> None:
+    files = state.get("files", {})  # a checkpoint of 0.2.0 has only these
+    written.restore(
+        state.get("changes") or {n: (stat.S_IFREG | 0o644, c) for n, c in files.items()}
+    )
+    opened.written.update(state["written"])
+    vars(driver).update(state["driver"])
+    if "saved" in state:
+        driver.model.load(state["saved"])
+        for name, collector in collectors_of(driver.model).items():
+            collector.__dict__.update(state.get("collected", {}).get(name, {}))
+    if any(map(lacks_earlier_values, collectors_of(driver.model).values())):
+        raise Unusable("an earlier release has not kept the agents as they were collected")
+    global_state.set_variables(state.get("variables", {}))
+    set_generator_states(state["generators"])
+
+
+def _cause(driver: Driver, state: Values, module: str) -> str:
+    """Return the rest of the sentence that says that a restored run takes other steps."""
+    if sets := sets_by_address(_roots(driver, state.get("variables", {})), own_modules(module)):
+        return (
+            ", and the order of a set of objects depends on their addresses in memory. "
+            f"Use a list or an AgentSet for {', '.join(sets[:MAX_NAMED_SETS])}"
+        )
+    if "saved" in state:
+        return ", so some state is outside save() and load(). Add it to both"
+    return ", so some state is outside the model and its modules. Keep it in an attribute"
+
+
+def _saves_itself(model: Any) -> bool:
+    """Return whether a model has `save()` and `load(state)`, and not other methods of those names."""
+    try:
+        inspect.signature(model.save).bind()
+        (state,) = inspect.signature(model.load).bind(b"").arguments
+    except (AttributeError, TypeError, ValueError):
+        return False
+    takes_file = "path" in state or "file" in state
+    return getattr(model.load, "__self__", None) is model and not takes_file
+
+
+def _evidence(model: Any, metrics: Values) -> str:
+    """Return a hash of a step's metrics, and of the generators, which show what metrics do not yet."""
+    held = list(getattr(model, "__dict__", {}).values())
+    states = [repr(each.getstate()) for each in held if type(each) is random.Random]
+    states += [
+        repr(each.bit_generator.state) for each in held if hasattr(type(each), "bit_generator")
+    ]
+    states += map(state_of, generator_states())
+    return hashlib.sha256(repr((sorted(metrics.items()), sorted(states))).encode()).hexdigest()

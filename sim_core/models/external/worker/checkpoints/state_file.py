@@ -1,0 +1,148 @@
+"""Hand a model's state to the engine: a small one in a response, a large one in a file.
+
+The file is not compressed, because the engine does that faster than the standard library.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import time
+import zlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Any
+
+from .. import opened
+from ..libraries import copy
+from ..messages import Response
+from ..protocol import Unusable, Values
+from .obstacles import Obstacle
+from .written import BYTECODE
+
+MAX_SMALL_BYTES = 2**22
+MAX_BYTES = 2**30
+"""Limit of a compressed state. It is estimated, and the ledger can count twice as far."""
+PIECE_BYTES, SAMPLE_BYTES = 2**20, 2**11
+POLL_SECONDS = 0.005
+
+
+class StateWriter:
+    """Keeps what is written in memory, until that is too large and goes to the file."""
+
+    def __init__(self) -> None:
+        self.small = bytearray()
+        self.is_large = False
+        self._compressed_bytes = 0
+
+    def write(self, content: Any) -> None:
+        """Add the bytes of a buffer.
+
+        Raises:
+            Obstacle: the state is too large, or the disk is full.
+        """
+        view = memoryview(content).cast("B")
+        if len(self.small) + len(view) <= MAX_SMALL_BYTES:
+            self.small += view
+        else:
+            self._append(view)
+
+    def finish(self) -> bytes | None:
+        """Return a small state, or None if the state is in the file."""
+        if not self.is_large:
+            return bytes(self.small)
+        self._append(memoryview(b""))
+        return None
+
+    def _append(self, view: memoryview) -> None:
+        self._compressed_bytes += _estimate(memoryview(self.small)) + _estimate(view)
+        if self._compressed_bytes > MAX_BYTES:
+            remedy = "Keep less in the model, or set checkpoints=false."
+            raise Obstacle(f"more than {MAX_BYTES >> 20} MiB after compression", remedy)
+        try:
+            with open_unnoticed(_path(), "ab" if self.is_large else "wb") as file:
+                file.writelines((self.small, view))
+        except OSError as error:
+            remedy = "Free space there, or set TMPDIR to another folder."
+            what = "more than the temporary folder takes"
+            raise Obstacle(what, remedy, path=str(error.strerror)) from error
+        self.small, self.is_large = bytearray(), True
+
+
+def _estimate(view: memoryview) -> int:
+    """Return the size after compression, going by a sample of each piece."""
+    size = 0
+    for begin in range(0, len(view), PIECE_BYTES):
+        piece = view[begin : begin + PIECE_BYTES]
+        offset = size % max(1, len(piece) - SAMPLE_BYTES)  # not always the edge of a grid
+        sample = piece[offset : offset + SAMPLE_BYTES]
+        size += len(piece) * len(zlib.compress(sample, 1)) // len(sample)
+    return size
+
+
+def handed_over(response: Response) -> Iterator[Response]:
+    """Yield a checkpoint's response with the file, and wait until the engine has taken that away.
+
+    So a quick model cannot fill the disk, and does not run while its checkpoint is being proved.
+    """
+    path = _path()
+    yield response | {"file": str(path)}
+    while os.access(path, os.F_OK):
+        time.sleep(POLL_SECONDS)
+
+
+def discard() -> None:
+    """Remove a file that will not be handed over."""
+    _path().unlink(missing_ok=True)
+
+
+def open_unnoticed(path: str | Path, mode: str) -> IO[bytes]:
+    """Open a file that is neither an input nor an output of the run."""
+    with opened.unnoticed():
+        return Path(path).open(mode)
+
+
+def place() -> dict[str, str]:
+    """Return where this process works, for `Relocated`."""
+    top = Path(copy()["top"])
+    return {"copy": top.name, "root": f"{top.parent}{copy()['root']}"}
+
+
+def _path() -> Path:
+    return Path(copy()["top"], BYTECODE, "state")
+
+
+class Relocated(io.RawIOBase):
+    """Reads a state so that paths into its copy of the project lead into the present copy."""
+
+    def __init__(self, file: IO[bytes], then: Values, now: Values) -> None:
+        """Take two results of `place`. All copies have names of one length."""
+        self._file, self._has_moved = file, then["root"] != now["root"]
+        self._old, self._new = then["copy"].encode(), now["copy"].encode()
+
+    def readable(self) -> bool:
+        """Return true."""
+        return True
+
+    seekable = readable
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        """Go to a position, and return it."""
+        return self._file.seek(offset, whence)
+
+    def readinto(self, buffer: Any) -> int:
+        """Read one piece at most, with a margin for the names that cross its ends.
+
+        Raises:
+            Unusable: a path cannot be corrected.
+        """
+        position, size = self._file.tell(), min(len(buffer), PIECE_BYTES)
+        before = min(position, len(self._old))
+        self._file.seek(position - before)
+        content = self._file.read(before + size + len(self._old))
+        if self._has_moved and self._old in content:
+            raise Unusable("it holds paths, and the project has moved")
+        piece = memoryview(content.replace(self._old, self._new))[before : before + size]
+        buffer[: len(piece)] = piece
+        self._file.seek(position + len(piece))
+        return len(piece)

@@ -1,0 +1,201 @@
+"""The tables of a model: what its collectors hold, and the attributes of its agents."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import chain
+from typing import Any, NamedTuple
+
+from ..protocol import Values, doubt
+from .collected_agents import CollectedAgents, frozen
+from .collections_log import notes_of, notes_on_agents, types_of
+from .columns import Repeated
+from .kept_tables import Table
+from .report import Report
+
+KEYS = ("step", "agent", "agent_type")
+LAST_ONLY = -1
+
+
+class Block(NamedTuple):
+    """Some columns of some agents in one step."""
+
+    ids: Sequence[Any]
+    types: Sequence[Any]
+    columns: dict[str, Sequence[Any]]
+
+
+Blocks = dict[Any, list[Block]]
+"""By step."""
+
+
+def chosen(collections: Sequence[Any], every: int) -> list[Any]:
+    """Return every Nth collection from the first on, and the last one.
+
+    >>> chosen(range(6), 2), chosen(range(6), LAST_ONLY)
+    ([0, 2, 4, 5], [5])
+    """
+    return [*(collections[:-1:every] if every > 0 else ()), *collections[-1:]]
+
+
+class Members:
+    """The attributes of agents that `collect.attributes` names, in the steps that are kept."""
+
+    def __init__(self) -> None:
+        self.tables: dict[str, Blocks] = {}
+        self.is_known: dict[str, bool] = {}
+        """Whether any member has had a value of each attribute yet."""
+        self._n_noted = 0
+        self._last_step: Any = None
+
+    def note(self, step: Any, found: dict[str, Block], every: int | None) -> None:
+        """Keep a step. The one before it goes, unless it is an Nth."""
+        is_new, self._last_step = step != self._last_step, step
+        stays = is_new and every is not None and every > 0 and (self._n_noted - 1) % every == 0
+        for name, block in found.items():
+            for key, values in block.columns.items():
+                if values and not self.is_known.get(f"{name}.{key}"):
+                    self.is_known[f"{name}.{key}"] = any(value is not None for value in values)
+            steps = self.tables.setdefault(name, {})
+            if steps and not stays:
+                steps.popitem()
+            steps[step] = [block._replace(columns={k: frozen(v) for k, v in block.columns.items()})]
+        self._n_noted += is_new
+
+    def expect_known(self, report: Report) -> None:
+        """Warn of attributes that no member has ever had. Some only come with later agents."""
+        if unknown := [name for name, is_known in self.is_known.items() if not is_known]:
+            text = "No member had a value of {subjects}"
+            report.warn(doubt("no-such-attribute", text, unknown, "Check collect.attributes."))
+
+
+def tables_of(
+    model: Any, collectors: Values, members: dict[str, Blocks], every: int | None
+) -> Iterator[tuple[str, Table]]:
+    """Yield a model's tables by name. Those of a second collector begin with its name."""
+    agents: dict[str, Blocks] = {}
+    for number, (name, collector) in enumerate(collectors.items()):
+        prefix = f"{name}." if number else ""
+        if collector.model_vars:
+            yield f"{prefix}model", _model_table(collector, every or 1)
+        for own, columns in getattr(collector, "tables", {}).items():
+            is_taken = own in ("model", "agents")
+            yield f"{prefix}{'table.' * is_taken}{own}", Table(dict(columns))
+        if blocks := _collected(model, collector, every or LAST_ONLY):
+            agents[f"{prefix}agents"] = blocks
+        if not number and (along := notes_on_agents(collector).get("members")):
+            if len(own := members.get("agents", {})) > 1 and own.keys() - {0, *blocks}:
+                agents["agent_attributes"] = own  # with steps in which the model has not collected
+            members = {**members, **along.tables}
+    for name, steps in members.items():
+        for step, more in steps.items():
+            agents.setdefault(name, {}).setdefault(step, []).extend(more)
+    for name, steps in agents.items():
+        yield name, _agent_table(steps)
+
+
+def final_agents(model: Any, spares: Values) -> Iterator[tuple[str, Table]]:
+    """Yield the agents of collectors that were read once more for the final metrics, by their prefix."""
+    for prefix, spare in spares.items():
+        if found := dict(tables_of(model, {"": spare}, {}, None)).get("agents"):
+            yield f"{prefix}final_agents", found
+
+
+def _own_name(name: Any, keys: Sequence[str]) -> str:
+    return f"metrics.{name}" if name in keys else str(name)
+
+
+def _whole(step: Any) -> Any:
+    return int(step) if isinstance(step, float) and step.is_integer() else step
+
+
+def _model_table(collector: Any, every: int) -> Table:
+    n = max(map(len, collector.model_vars.values()))
+    noted = notes_of(collector)["steps"]
+    if not any(noted):  # in Mesa 2, the clock may stand still
+        steps: Sequence[Any] = range(n)
+    elif len(noted) >= n:  # the model may have dropped a warm-up
+        steps = noted[len(noted) - n :]
+    else:  # a checkpoint of 0.3.0 has no notes, but may have one row for each step
+        n_before = n - len(noted)
+        is_regular = noted[0] in (n_before, n_before + 1)
+        steps = [noted[0] + k if is_regular else None for k in range(-n_before, 0)] + noted
+    columns = {"step": list(map(_whole, chosen(steps, every)))}
+    for name, values in collector.model_vars.items():  # a reporter may have been added later
+        columns[_own_name(name, ["step"])] = chosen(
+            [None] * (n - len(values)) + list(values), every
+        )
+    return Table(columns, columns["step"][-1] if n else None)
+
+
+def _collected(model: Any, collector: Any, every: int) -> Blocks:
+    of_all, of_types = (getattr(collector, f"_{k}_records", {}) for k in ("agent", "agenttype"))
+    reporters: dict[type, Values] = {object: getattr(collector, "agent_reporters", {})}
+    reporters.update(getattr(collector, "agenttype_reporters", {}))
+    names = {kind: _column_names(kind, reporters) for kind in reporters}
+    notes = notes_on_agents(collector)
+    noted, kept, blocks = notes["types"], notes.get("agents") or CollectedAgents(), Blocks()
+    steps = chosen(list({**of_all, **of_types}), every)
+    if "steps" not in notes:  # they are counted, and Mesa has only the last one
+        classes = {kind.__name__: kind for kind in reporters}
+        of_all, steps = {}, list(kept.steps)
+        of_types = {s: {classes[k]: rows for k, (rows, _) in kept.steps[s].items()} for s in steps}
+    for step in steps:
+        records = {**({object: of_all[step]} if step in of_all else {}), **of_types.get(step, {})}
+        for kind, now in records.items():
+            rows = kept.as_collected(step, kind.__name__, now)
+            _, ids, *values = zip(*rows) if rows else [()] * (2 + len(names[kind]))
+            known, types = noted.get((step, kind.__name__), (None, None))
+            if known is None:
+                types = types_of(list(ids), model, kind)
+            elif known == list(ids):
+                ids = known  # one list for all steps with these agents
+            else:  # the model has filtered its records
+                types = list(map(dict(zip(known, types)).get, ids))
+            blocks.setdefault(step, []).append(Block(ids, types, dict(zip(names[kind], values))))
+    return blocks
+
+
+def _column_names(kind: type, reporters: dict[type, Values]) -> list[str]:
+    """Return the names of a class's reporters, with the class if its agents have another of that name."""
+    wider = (
+        own for other, own in reporters.items() if other is not kind and issubclass(kind, other)
+    )
+    taken = set(chain.from_iterable(wider))
+    return [f"{kind.__name__}.{name}" if name in taken else name for name in reporters[kind]]
+
+
+def _agent_table(steps: Blocks) -> Table:
+    order = sorted(steps)
+    names = dict.fromkeys(name for step in order for block in steps[step] for name in block.columns)
+    columns: Values = {key: Repeated() for key in KEYS}
+    values: dict[str, list[Any]] = {name: [] for name in names}
+    for step in order:
+        block = steps[step][0] if len(steps[step]) == 1 else _joined(steps[step])
+        n = len(block.ids)
+        columns["step"].add([_whole(step)], n)
+        columns["agent"].add(block.ids)
+        columns["agent_type"].add(block.types)
+        for name, column in values.items():
+            column += block.columns.get(name) or [None] * n
+    columns.update({_own_name(name, KEYS): column for name, column in values.items()})
+    return Table(columns, _whole(order[-1]))
+
+
+def _joined(blocks: Sequence[Block]) -> Block:
+    """Return one row for each agent. Some models give several agents the same id."""
+    rows: dict[tuple[Any, ...], Values] = {}
+    for block in blocks:
+        seen: Counter[Any] = Counter()
+        for place, agent in enumerate(zip(block.ids, block.types)):
+            seen[agent] += 1
+            row = rows.setdefault((*agent, seen[agent]), {})
+            for name, values in block.columns.items():
+                row.setdefault(name, values[place])
+    names = (name for block in blocks for name in block.columns)
+    return Block(
+        [key[0] for key in rows],
+        [key[1] for key in rows],
+        {name: [row.get(name) for row in rows.values()] for name in names},
+    )

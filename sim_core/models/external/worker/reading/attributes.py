@@ -1,0 +1,204 @@
+"""Read metrics from the attributes of a model."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ..protocol import Unusable, Values
+from .agent_tables import Block, Members
+from .collections_log import Reader
+from .collectors import undisturbed
+from .kept_tables import Table, tables_in
+from .report import Report, attribute_of, dimensions_of, listed, number_of, summarise
+
+BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "seed"}
+"""Attributes that Mesa gives every model."""
+
+
+def named_attributes(
+    model: Any,
+    names: Sequence[str],
+    key: str = "collect.attributes",
+    members: dict[str, Block] | None = None,
+) -> Values:
+    """Return attributes by dotted name. Methods are called.
+
+    An attribute that a collection lacks is read from its members, and gives their mean, minimum and
+    maximum. Their values are added to `members`, under the name of the collection.
+
+    Raises:
+        Unusable: there is no such attribute.
+    """
+    values = {}
+    for name in names:
+        value, parts = model, name.split(".")
+        for depth, part in enumerate(parts):
+            try:
+                value = _part_of(value, part)
+            except (LookupError, AttributeError) as error:
+                block = _of_members(value, parts[depth:]) if depth else None
+                if block is None:
+                    raise Unusable(
+                        f"{key}: cannot read {name}: {error}. There are: {listed(_known(value))}"
+                    ) from error
+                if members is not None:
+                    members.setdefault(_table_name(".".join(parts[:depth])), block).columns.update(
+                        block.columns
+                    )
+                value = summarise(*block.columns.values())
+                break
+            value = value() if inspect.isroutine(value) else value
+        values[name] = value
+    return values
+
+
+def _table_name(path: str) -> str:
+    """Before Mesa 3, a model's agents were those of its schedule."""
+    return path.removeprefix("schedule.") if f"{path}.".startswith("schedule.agents.") else path
+
+
+def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
+    """Return the attributes of members at a moment of our choice, without an effect on the run."""
+    members: dict[str, Block] = {}
+    for name in (name for name in names if "." in name):
+        # A mean of nothing may fail early on. What still fails after a step is reported then.
+        with suppress(Exception), undisturbed(model):
+            named_attributes(model, [name], members=members)
+    return members
+
+
+def values_now(model: Any, names: Sequence[str]) -> Values:
+    """Return the attributes that exist at a moment of our choice, as `members_now` does."""
+    values: Values = {}
+    for name in names:
+        with suppress(Exception), undisturbed(model):
+            values.update(named_attributes(model, [name]))
+    return values
+
+
+def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
+    """Return the arrays of NumPy with the commonest length, as a row for each agent.
+
+    An array of one value is a number, unless it was among the `earlier` columns. Grids alone are no agents.
+    """
+    arrays = {
+        k: v
+        for k, v in values.items()
+        if type(v).__name__ == "ndarray" and v.ndim and not v.dtype.names
+    }
+    lengths = [len(v) for name, v in arrays.items() if name in earlier]
+    lengths = lengths or [len(v) for v in arrays.values() if v.ndim == 1 and len(v) > 1]
+    if not lengths:
+        return None
+    n = max(lengths, key=lambda length: (lengths.count(length), length))
+    columns = {
+        k: v.tolist() for k, v in arrays.items() if len(v) == n and (k in earlier or not earlier)
+    }
+    return Block(list(range(n)), [None] * n, columns)
+
+
+def attributes_as_tables(model: Any, names: Sequence[str]) -> Iterator[tuple[str, Table]]:
+    """Yield the attributes that are tables, and the other lists and grids as one row."""
+    cells = {}
+    for name, value in named_attributes(model, names).items():
+        if tables := list(tables_in(value, (name,))):
+            yield from tables
+        elif isinstance(value, (list, tuple)) or dimensions_of(value):
+            cells[name] = [value]
+    if cells:
+        yield "attributes", Table(cells)
+
+
+def along_with_reporters(collect: Values) -> Reader:
+    """Return what reads agents' attributes when their reporters are read, so that a row is of one moment."""
+    names = [name for name in collect["attributes"] if _table_name(name).startswith("agents.")]
+
+    def read(model: Any, step: Any, notes: Values) -> None:
+        if names:
+            members = notes.setdefault("members", Members())
+            members.note(step, members_now(model, names), collect["every"])
+
+    return read
+
+
+def _members(collection: Any) -> list[tuple[Any, Any]] | None:
+    """Return the objects in a list, a dictionary or a set of agents, each with its key or place."""
+    if isinstance(collection, Mapping):
+        found = list(collection.items())
+    elif isinstance(collection, Collection) and not isinstance(collection, str):
+        found = list(enumerate(collection))
+    else:
+        return None
+    return None if found and isinstance(found[0][1], (int, float, str)) else found
+
+
+def _of_members(collection: Any, parts: Sequence[str]) -> Block | None:
+    """Return an attribute of each member, with None for those that lack it."""
+    if (found := _members(collection)) is None or (not found and isinstance(collection, Mapping)):
+        return None
+    values = []
+    for _, member in found:
+        value = member
+        for part in parts:
+            try:
+                value = _part_of(value, part)
+            except (LookupError, AttributeError):
+                value = None
+                break
+            value = value() if callable(value) and inspect.isroutine(value) else value
+        values.append(value)
+    ids = [getattr(member, "unique_id", key) for key, member in found]
+    return Block(ids, [type(member).__name__ for _, member in found], {".".join(parts): values})
+
+
+def _known(value: Any) -> list[str]:
+    return list(map(str, value)) if isinstance(value, Mapping) else _public(value)
+
+
+def _part_of(value: Any, name: str) -> Any:
+    """Return an attribute, or an item: `waits.0` is the first, and `table.T.1` a column."""
+    is_index = name.lstrip("-").isdigit()
+    if isinstance(value, Mapping) and (name in value or not is_index):
+        return value[name]
+    return (
+        value[int(name)]
+        if is_index and hasattr(type(value), "__getitem__")
+        else getattr(value, name)
+    )
+
+
+def _public(model: Any) -> list[str]:
+    properties = [
+        name
+        for base in type(model).__mro__
+        if base.__module__ != "mesa.model"
+        for name, member in vars(base).items()
+        if isinstance(member, property) or inspect.ismemberdescriptor(member)
+    ]
+    names = [*properties, *attribute_of(model, "__dict__", ())]
+    return [name for name in names if not name.startswith("_")]
+
+
+def all_attributes(
+    model: Any, parameters: Collection[str], report: Report, *, has_series: bool
+) -> Values:
+    """Return the public numbers of a model that reports nothing, apart from its parameters."""
+    values, names = {}, _public(model)
+    keeps_books = "running" in names or hasattr(type(model), "running")
+    for name in names:
+        if name in parameters or (name in BOOKKEEPING and keeps_books):
+            continue
+        try:
+            value = getattr(model, name)
+        except Exception:  # noqa: BLE001 - a property such as the mean of nothing yet
+            report.dropped.add(name)
+            continue
+        is_table = has_series and (
+            isinstance(value, (list, dict)) or dimensions_of(value) is not None
+        )
+        if is_table or (value is not None and number_of(value) is not None):
+            values[name] = value
+    return values

@@ -1,0 +1,69 @@
+"""Read the data sets of a Mesa model that has a `DataRecorder`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from ..protocol import Values
+from .kept_tables import Table, tables_in
+from .report import summarise
+
+
+def recorder_of(model: Any) -> Any:
+    """Return the model's recorder, or None."""
+    held = getattr(model, "__dict__", {}).values()
+    return next((each for each in held if hasattr(type(each), "get_all_dataframes")), None)
+
+
+def recorded(recorder: Any) -> Values:
+    """Return the values that a recorder will store for the present time.
+
+    It stores them only when the time moves on. Agents' values become mean, minimum and maximum.
+    """
+    values: Values = {}
+    for name in (name for name, config in recorder.configs.items() if config.enabled):
+        dataset = recorder.registry[name]
+        data = dataset.data
+        if isinstance(data, dict):
+            found = data
+        elif hasattr(data, "shape"):
+            columns = zip(dataset._attributes, data.T.tolist())  # noqa: SLF001
+            found = {column: summarise(numbers) for column, numbers in columns}
+        else:
+            names = [key for row in (data or [])[:1] for key in row if key != "unique_id"]
+            found = {key: summarise([row[key] for row in data]) for key in names}
+        values.update({name: found} if found.keys() & values.keys() else found)
+    return values
+
+
+def recorded_tables(
+    recorder: Any, model: Any, types: dict[Any, str]
+) -> Iterator[tuple[str, Table]]:
+    """Yield a recorder's tables up to the present state. Those of agents get quorumlab's usual columns."""
+    for name, table in tables_in(recorder.get_all_dataframes()):
+        columns = {key: list(values) for key, values in table.columns.items()}
+        if "time" not in columns or not recorder.configs[name].enabled:
+            yield name, table
+            continue
+        if columns["time"][-1:] != [model.time]:
+            for row in _present_rows(recorder.registry[name]):
+                for key, column in columns.items():
+                    column.append(model.time if key == "time" else row.get(key))
+        keys: Values = {"step": list(map(_whole, columns["time"]))}
+        if (ids := columns.get("unique_id", columns.get("agent_id"))) is not None:
+            keys.update(agent=ids, agent_type=list(map(types.get, ids)))
+        own = {f"metrics.{key}" if key in keys else key: each for key, each in columns.items()}
+        yield name, Table({**keys, **own}, _whole(model.time))
+
+
+def _present_rows(dataset: Any) -> list[Values]:
+    data = dataset.data
+    if hasattr(data, "shape"):
+        names = ("agent_id", *dataset._attributes)  # noqa: SLF001
+        return [dict(zip(names, (i, *row))) for i, row in zip(dataset.agent_ids, data.tolist())]
+    return [data] if isinstance(data, dict) else list(data or ())
+
+
+def _whole(time: Any) -> Any:
+    return int(time) if float(time).is_integer() else float(time)

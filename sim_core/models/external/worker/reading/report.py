@@ -1,0 +1,275 @@
+"""Turn whatever a model reports into named numbers and series."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+from collections import deque
+from collections.abc import Iterator, Sequence
+from numbers import Real
+from typing import Any
+
+from ..messages import Response
+from ..protocol import MAX_LISTED, Unusable, Values, doubt
+from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
+
+MAX_DEPTH = 5
+MAX_NESTED = 200
+"""Entries of a nested mapping. A larger one is data, not a set of metrics."""
+MAX_SERIES = 1_000_000
+
+
+def attribute_of(value: Any, name: str, default: Any = None) -> Any:
+    """Return an attribute without asking `__getattr__`, which may raise or answer anything."""
+    try:
+        return object.__getattribute__(value, name)
+    except AttributeError:
+        return default
+
+
+def dimensions_of(value: Any) -> int | None:
+    """Return the number of dimensions of an array, or None for other values."""
+    shape = attribute_of(value, "shape")
+    if isinstance(shape, str) or not hasattr(type(shape), "__len__"):
+        return None
+    needed = ("__iter__", "__getitem__") if len(shape) else ("item", "__float__")
+    return len(shape) if any(hasattr(type(value), name) for name in needed) else None
+
+
+def number_of(value: Any) -> float | None:
+    """Convert a Python, NumPy or PyTorch scalar to float. Return None for anything else."""
+    if isinstance(value, (float, int)):
+        return float(value)
+    kind = type(value).__name__
+    if value is None or kind in ("NAType", "MaskedConstant"):
+        return math.nan
+    if dimensions_of(value) == 0 and kind not in ("datetime64", "timedelta64"):
+        value = value.item() if hasattr(value, "item") else value
+    is_number = (isinstance(value, Real) and kind != "timedelta64") or kind == "Decimal"
+    return float(value) if is_number else None
+
+
+def _reported_number(value: Any) -> float | None:
+    """Return a number as `number_of` does, or that in a text such as "500 ms" with its unit."""
+    if isinstance(value, str):
+        return returned_quantity(value)
+    return value if type(value) is Quantity else number_of(value)
+
+
+def listed(names: Sequence[str]) -> str:
+    """Join the first few names."""
+    return ", ".join(names[:MAX_LISTED]) + (" and others" if len(names) > MAX_LISTED else "")
+
+
+class Report:
+    """The metrics of a run, and what must be said about them.
+
+    >>> report = Report()
+    >>> report.flatten({"wait": {"mean": 2}, "queue": [1, 3], "city": "Rome"}, has_series=True)
+    {'wait.mean': 2.0, 'queue': 3.0}
+    >>> report.series, list(report.dropped)
+    ({'queue': [1.0, 3.0]}, ['city'])
+    """
+
+    def __init__(self) -> None:
+        self.series: dict[str, list[float]] = {}
+        self.dropped: set[str] = set()
+        self.warnings: list[Values | str] = []
+        """Those from the checkpoint of an earlier release are sentences."""
+        self.tables: dict[str, str] = {}
+        """CSV files to keep with the run, by name."""
+        self.records: Values = {}
+        """The run's tables by name, see `kept_tables`."""
+        self.empty_tables: list[str] = []
+        """Those without columns, such as an empty list that has records in other runs."""
+        self.units: dict[str, str] = {}
+        """The unit of each metric that was read from text, or "" if it had none."""
+
+    def __setstate__(self, state: Values) -> None:
+        vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
+
+    def are_texts(self, metrics: Values) -> bool:
+        """Return whether no metric was given as a number, so that results may be elsewhere."""
+        return metrics.keys() <= self.units.keys()
+
+    def warn(self, warning: Values) -> None:
+        """Show a `doubt` beside the results, once."""
+        if warning not in self.warnings:
+            self.warnings.append(warning)
+
+    def flatten(self, value: Any, *, has_series: bool = False) -> Values:
+        """Return the numbers in a value by name. A series is kept, and gives its last value.
+
+        Raises:
+            Unusable: two values have the same name.
+        """
+        if not self.series and is_plain_dict(value):  # the usual case
+            return {name: float(number) for name, number in value.items()}
+        metrics = {}
+        for path, found in _leaves(value, ()) if value is not None else ():
+            name = ".".join(path) or "result"
+            if name in metrics:
+                raise Unusable(f"the model reports two metrics named {name!r}: rename one")
+            if isinstance(found, float):
+                metrics[name] = self._in_first_unit(name, found)
+            elif found is not None and has_series:
+                if found and isinstance(found[-1], Quantity):
+                    self.units[name] = found[-1].unit
+                self.series[name] = list(map(float, found)) or [math.nan]
+                metrics[name] = self.series[name][-1]
+            else:
+                self.dropped.add(name)
+        return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
+
+    def _in_first_unit(self, name: str, number: float) -> float:
+        """Return a step's value in the unit of the earlier steps, which have been sent already."""
+        if not isinstance(number, Quantity):
+            return number
+        first = self.units[name] = self.units.get(name) or number.unit
+        if found := common_factors([number], first):
+            return scaled(number, found[number.unit])
+        text = "Steps whose unit does not convert to that of the first have no value: {subjects}."
+        self.warn(doubt("units-of-steps-differ", text, [name]))
+        return math.nan
+
+    def done(self, metrics: Values) -> Response:
+        """Return the last response of a run."""
+        kept = [f".{k}." for name, each in self.records.items() for k in (name, *each["columns"])]
+        kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
+        lost = (name for name in self.dropped if not any(each in f".{name}." for each in kept))
+        if dropped := sorted(set(lost) - metrics.keys()):
+            text = "Not kept, because they are not numbers or too many: {subjects}."
+            self.warn(doubt("not-kept", text, dropped))
+        if long := [name for name, values in self.series.items() if len(values) > 1]:
+            text = "The name of a series stands for its last value: {subjects}"
+            advice = f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
+            self.warn(doubt("last-value", text, long, advice))
+        extras: Response = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
+        if self.records:
+            extras["records"] = self.records
+        if self.empty_tables:
+            extras["empty_tables"] = self.empty_tables
+        units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
+        return {"done": True, "metrics": metrics, "units": units, **extras}
+
+
+def is_plain_dict(values: Any) -> bool:
+    """Return whether a value is a dict of names and Python's own numbers."""
+    if type(values) is not dict:
+        return False
+    for name, value in values.items():
+        if (
+            type(name) is not str
+            or not name
+            or (type(value) is not int and type(value) is not float)
+        ):
+            return False
+    return True
+
+
+def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield each part's path with a number, a list of numbers, or None if it is neither."""
+    number = _reported_number(value)
+    if number is not None or len(path) > MAX_DEPTH:
+        yield path, number
+        return
+    fields = list(value.items()) if not path and _is_tally(value) else fields_of(value)
+    if fields is None:
+        items = _items(value)
+        if items is None or len(items) > MAX_SERIES:
+            yield path, None
+            return
+        numbers: list[Any] = [_reported_number(item) for item in items]
+        if None not in numbers:
+            yield path, in_one_unit(numbers) if Quantity in map(type, numbers) else numbers
+            return
+        fields = _columns(items)
+    if fields is None or (path and len(fields) > MAX_NESTED):
+        yield path, None
+        return
+    for key, part in fields:
+        # Users' scripts know a number at the top level by its key as Python prints it.
+        is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
+        name = ".".join(map(str, key)) if is_nested else str(key)
+        yield from _leaves(part, (*path, name))
+
+
+def _is_tally(value: Any) -> bool:
+    """Return whether a value is a short pandas Series as from `value_counts()` or `quantile()`."""
+    if not hasattr(type(value), "iloc") or value.ndim != 1 or len(value) > MAX_NESTED:
+        return False
+    if value.index.dtype.kind == "f":
+        return bool(value.index.is_unique) and all(0 <= share <= 1 for share in value.index)
+    return bool(value.index.dtype.kind in "ibO" and type(value.index).__name__ != "RangeIndex")
+
+
+def fields_of(value: Any) -> list[tuple[Any, Any]] | None:
+    """Return the named parts of a mapping, record or table, or None for other values."""
+    kind = type(value)
+    if hasattr(kind, "iloc") and value.ndim == 1:  # pandas: labels are names, other indexes order
+        is_labelled = len(value) and all(map(is_label, value.index)) and value.index.is_unique
+        return list(value.items()) if is_labelled else None
+    if hasattr(kind, "iloc") and len(value) == 1:
+        return [(name, column.iloc[0]) for name, column in value.items()]
+    if hasattr(kind, "iloc") and value.shape[1] == 2:  # a column of names, and one of values
+        named = fields_of(value.iloc[:, 1].set_axis(value.iloc[:, 0]))
+        if named is not None and len(named) <= MAX_NESTED:
+            return named
+    if hasattr(kind, "items"):
+        return list(value.items())
+    if dataclasses.is_dataclass(kind):
+        return [(field.name, getattr(value, field.name)) for field in dataclasses.fields(kind)]
+    if hasattr(kind, "_fields"):
+        return list(zip(value._fields, value))
+    for method in ("model_dump", "to_pydict", "to_dict"):
+        if hasattr(kind, method):
+            return fields_of(getattr(value, method)())
+    return None
+
+
+def is_label(key: Any) -> bool:
+    """Return whether the key of a row is a name, and not a number or date."""
+    return isinstance(key, str) and (
+        key.endswith("%") or sum(map(str.isalpha, key)) > 2 * key[:1].isdigit()
+    )
+
+
+def _items(value: Any) -> list[Any] | None:
+    is_array = dimensions_of(value) == 1
+    return list(value) if is_array or isinstance(value, (list, tuple, deque, range)) else None
+
+
+def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
+    rows = []
+    for record in records:
+        fields = fields_of(record)
+        if fields is None:
+            return None
+        rows.append(dict(fields))
+    names = dict.fromkeys(name for row in rows for name in row)
+    n_absent = len(names) * len(rows) - sum(map(len, rows))
+    if len(names) > MAX_NESTED and n_absent > MAX_SERIES:
+        return None  # records with names of their own would fill a huge table
+    return [(name, [row.get(name) for row in rows]) for name in names]
+
+
+def summarise(values: Sequence[Any]) -> Values | str:
+    """Return mean, minimum and maximum of the agents that have a value, or text if it is no number."""
+    types = set(map(type, values))
+    if values and types <= {int, bool}:
+        distinct = set(values)
+        low, high = min(distinct), max(distinct)
+        if max(-low, high) * len(values) < 2**53:  # a sum of floats would be as exact
+            return {"mean": sum(values) / len(values), "min": float(low), "max": float(high)}
+    if values and types <= {int, float, bool}:
+        plain = values if types == {float} else list(map(float, values))
+        if not math.isnan(total := sum(plain)):
+            return {"mean": total / len(plain), "min": min(plain), "max": max(plain)}
+    numbers = []
+    for number in map(number_of, values):
+        if number is None:
+            return "not a number"
+        if not math.isnan(number):
+            numbers.append(number)
+    numbers = numbers or [math.nan]
+    return {"mean": sum(numbers) / len(numbers), "min": min(numbers), "max": max(numbers)}

@@ -1,0 +1,128 @@
+"""Find the results of a model that runs in one call."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any
+
+from ..calling.stepping import FROM_ATTRIBUTES
+from ..hooks import is_from
+from ..protocol import NeedsWrapper, Unusable, Values, doubt
+from .agent_tables import Block, Members, tables_of
+from .attributes import all_attributes, named_attributes
+from .collections_log import clock_of
+from .collectors import collectors_of, newest
+from .kept_tables import Table, keep, tables_in
+from .report import MAX_SERIES, Report, attribute_of, dimensions_of, is_plain_dict
+
+
+def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
+    """Return a tuple as a mapping, a generator as a list, and AgentPy's output as its results.
+
+    Raises:
+        Unusable: the number of names is wrong, or the value is a SimPy process.
+    """
+    if type(value) in (dict, float, int) and not given:
+        return value
+    if inspect.isgenerator(value):
+        items = list(itertools.islice(value, 1))
+        if items and is_from(type(items[0]), "simpy"):
+            raise NeedsWrapper("the model is a SimPy process, which an environment must run")
+        return items + list(itertools.islice(value, MAX_SERIES))
+    if is_from(type(value), "agentpy") and isinstance(value, dict):
+        tables = [*value.get("variables", {}).values(), value.get("reporters", {})]
+        return {name: part for table in tables for name, part in table.items() if name != "seed"}
+    if given:
+        parts = list(value) if isinstance(value, (tuple, list)) or dimensions_of(value) else [value]
+        if len(parts) != len(given):
+            raise Unusable(
+                f"collect.names has {len(given)} names, but the model returned {len(parts)} values"
+            )
+        return dict(zip(given, parts))
+    if type(value) is tuple or (type(value) is list and in_source and all(in_source)):
+        names = in_source if len(in_source) == len(value) else [""] * len(value)
+        return {names[index] or f"result.{index}": part for index, part in enumerate(value)}
+    return value
+
+
+def metrics_of(
+    value: Any,
+    model: Any,
+    attributes: Sequence[str],
+    parameters: Collection[str],
+    report: Report,
+    every: int | None = None,
+) -> Values:
+    """Return the numbers in a returned value or, if it has none, in the object that was run.
+
+    Their tables go into the report.
+    """
+    if model is None and not attributes and is_plain_dict(value):  # which holds no table
+        return report.flatten(value)
+    holder, members = value if model is None else model, dict[str, Block]()
+    named = named_attributes(holder, attributes, members=members)
+    keep(
+        report,
+        itertools.chain(
+            tables_in(value), tables_in(named), _held_tables(holder, members, every, report)
+        ),
+    )
+    metrics = report.flatten(named, has_series=True) if attributes else {}
+    metrics.update(report.flatten(value, has_series=True))
+    is_chosen = bool(attributes and metrics)
+    for each in (value, model):
+        if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
+            metrics = report.flatten(_held_by(each, parameters, report), has_series=True) | metrics
+    if _has_attributes(value):
+        report.dropped.discard("result")
+    return metrics
+
+
+def _held_tables(
+    holder: Any, found: dict[str, Block], every: int | None, report: Report
+) -> Iterator[tuple[str, Table]]:
+    if found or _has_attributes(holder):
+        members = Members()
+        members.note(clock_of(holder, 0), found, every)
+        members.expect_known(report)
+        yield from tables_of(holder, collectors_of(holder), members.tables, every)
+
+
+def _has_attributes(value: Any) -> bool:
+    return attribute_of(value, "__dict__") is not None
+
+
+def _metrics_method(model: Any) -> Any:
+    """Return a model's `metrics`, also the method of an object that it passes questions on to."""
+    try:
+        passed_on = model.metrics
+    except Exception:  # noqa: BLE001 - `__getattr__` may say "there is none" with any error
+        passed_on = None
+    is_method = inspect.ismethod(passed_on) and passed_on.__name__ == "metrics"
+    return passed_on if is_method else attribute_of(model, "metrics")
+
+
+def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
+    if is_from(type(model), "mesa"):
+        clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
+        if not any(getattr(owner, name, 0) for owner, name in clocks):
+            report.warn(
+                doubt(
+                    "not-stepped",
+                    "The Mesa model has taken no step",
+                    advice="To have it stepped, name its class in --model.",
+                )
+            )
+    if callable(own := _metrics_method(model)):
+        return own()
+    collected = {
+        name: {**newest(each), **each.model_vars} for name, each in collectors_of(model).items()
+    }
+    if collected:
+        return collected if len(collected) > 1 else collected.popitem()[1]
+    found = all_attributes(model, parameters, report, has_series=True)
+    if found:
+        report.warn(FROM_ATTRIBUTES)
+    return found

@@ -1,0 +1,342 @@
+"""Read results from what a model prints, or from a file that it writes."""
+
+from __future__ import annotations
+
+import ast
+import csv
+import json
+import math
+import os
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Optional
+
+from .. import opened
+from ..ending import flush_files
+from ..protocol import Unusable, Values, doubt
+from .kept_tables import Table, keep, tables_in
+from .report import MAX_NESTED, Report
+from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
+from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
+
+Patterns = Optional[Mapping[str, str]]
+"""The setting `collect.patterns`."""
+MAX_BYTES = 16 * 2**20
+"""Most that is read of printed text or of a result file."""
+MAX_LINE = 1_000
+SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
+"""What stands between a name and its value, unlike the colon in 12:30."""
+END_OF_PAIR = re.compile(
+    rf"([:=]\s*{NUMBER}(?:{UNIT})?)(?:( [^\d:=,;|]*)?[,;|\t]\s*|\s+)(?=[^\W\d][^:=,]*[:=])",
+    re.IGNORECASE,
+)
+"""A value, and its unit, after which the line goes on with another name."""
+SPACED_NAME = r"[^\W\d][\w./-]*(?: [^\W\d][\w./-]*| \([^\W\d][\w./ -]*\))*"
+SPACED_PAIRS = [
+    re.compile(rf"\s*({SPACED_NAME})\s+((?i:{NUMBER}){unit})[,;]?(?=\s|$)")
+    for unit in ("", rf"(?: ?(?i:{UNIT}))?")
+]
+"""Without units first, because `min` is a name in `mean 3 min 1`."""
+DURATION = re.compile(rf"\b(?:in|after) {NUMBER} ?(?:ms|s|sec|second|min|minute)s?$")
+"""The end of a line such as `Done in 3 s`, which is not a result."""
+NUMPY_SCALAR = re.compile(r"np\.\w+\(([^()]*)\)")
+DECORATION = re.compile(r"\x1b\[[\d;]*m|^(?:\[[^\]]*\])+(?: -)? ")
+"""Colours, and the prefixes of Hydra's log and R's print."""
+NOISE = re.compile(
+    r"^\S[^\n]*:\d+: \w*Warning: .*\n?(?:  .*\n?)?|^.*\d%\|.*\| *\d+/\d+ \[.*\n?", re.MULTILINE
+)
+"""Python's warnings with their line of code, and the progress bars of tqdm."""
+THOUSANDS = re.compile(r"[-+]?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d*)?")
+R_TEXTS = re.compile(r'^\[1\]((?: +"[^"\n]*")+)[ \r]*$', re.MULTILINE)
+R_ELEMENT = re.compile(r"^((?:\$[\w.]+)+)\r?\n\[1\] +(?=\S+\r?$)", re.MULTILINE)
+"""The name of a single value in a list that R prints."""
+R_VECTOR = re.compile(rf"(?:\[\d+\](?: +(?:{NUMBER}|NA))+\s*)+", re.IGNORECASE)
+
+
+def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns = None) -> Values:
+    """Return the values in an open file of printed text, from a position on."""
+    size = os.fstat(descriptor).st_size
+    first = max(start if start <= size else 0, size - MAX_BYTES)
+    text = os.pread(descriptor, size - first, first).decode(errors="replace")
+    if first != start:
+        report.warn(
+            doubt(
+                "output-cut",
+                f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.",
+            )
+        )
+        text = text.partition("\n")[2]
+    return parse_printed(text, report, patterns)
+
+
+def parse_printed(text: str, report: Report, patterns: Patterns = None) -> Values:
+    r"""Return the named values in a text, or else its `name value` lines, or else its table.
+
+    >>> parse_printed("Starting\nMean wait: 2.5 min\nday=1, ill=3\nday=2, ill=4", Report())
+    {'Mean wait': 2.5, 'day': [1.0, 2.0], 'ill': [3.0, 4.0]}
+    """
+    if patterns:
+        return _matched(text, patterns, report)
+    text = NOISE.sub("", text) if "Warning: " in text or "%|" in text else text
+    if named := _named(text, report):
+        return {**_table_at_end(text), **named}
+    return _spaced(text, report) or _printed_table(text, report)
+
+
+def _matched(text: str, patterns: Mapping[str, str], report: Report) -> Values:
+    r"""Return the numbers that patterns find. One that finds nothing is undefined, unless all do.
+
+    >>> _matched("1,200 ill, then 4 ill", {"ill": r"([\d,]+) ill", "dead": r"(\d+) dead"}, Report())
+    {'ill': [1200.0, 4.0], 'dead': None}
+
+    Raises:
+        Unusable: no pattern finds a number.
+    """
+    text = text.replace("\r\n", "\n")
+    pairs = [
+        (name, found.replace(",", "") if THOUSANDS.fullmatch(found) else found)
+        for name, pattern in patterns.items()
+        for found in map(str.strip, re.findall(pattern, text, re.MULTILINE))
+    ]
+    if not (values := _values(pairs, report)):
+        found = f"{pairs[0][1]!r:.60} is no number" if pairs else "nothing matches"
+        raise Unusable(f"collect.patterns: {found} in the text, which ends in {text[-200:]!r}")
+    return {name: values.get(name) for name in patterns}
+
+
+def _table_at_end(text: str) -> Values:
+    """Return the columns of a table with a header that ends a text."""
+    cells = text.rstrip().rpartition("\n")[2].replace(",", " ").split()
+    numbers = numbers_in(text) if len(cells) > 1 and all(map(IS_NUMBER, cells)) else None
+    return numbers.named() if numbers and numbers.header and len(numbers.columns[0]) > 1 else {}
+
+
+def _named(text: str, report: Report) -> Values:
+    """Return the JSON object that ends a text, or else its last object and `name: value` lines."""
+    text, found, end = text.strip(), Values(), 0
+    for start in [
+        match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
+    ]:
+        if start >= end:
+            with suppress(ValueError, RecursionError):  # it only looks like JSON
+                found, end = _object_at(text, start)
+    if end == len(text):
+        return found
+    last = DECORATION.sub("", _unquoted(text.rpartition("\n")[2]))
+    if last.startswith("{'"):  # print() of a dictionary
+        with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
+            return dict(ast.literal_eval(NUMPY_SCALAR.sub(r"\1", last)))
+    if re.fullmatch(NUMBER, last.strip(), re.IGNORECASE):
+        found["result"] = float(last)
+    text = R_ELEMENT.sub(lambda name: f"{name[1][1:].replace('$', '.')}: ", text)
+    return found | _values((pair for line in _lines(text) for pair in _pairs(line)), report)
+
+
+def _unquoted(text: str) -> str:
+    """Return a text without the quotes in R's `[1] "wait:" "2.5"`."""
+    return R_TEXTS.sub(lambda line: " ".join(["[1]", *line[1].replace('"', " ").split()]), text)
+
+
+def _lines(text: str) -> list[str]:
+    lines = _unquoted(text).splitlines()
+    return [DECORATION.sub("", line) for line in lines if len(line) < MAX_LINE]
+
+
+def _values(pairs: Iterable[tuple[str, str]], report: Report) -> Values:
+    """Return printed values by name. A repeated name is a series."""
+    series: dict[str, list[Quantity | None]] = {}
+    like_numbers = set()
+    for name, printed in pairs:
+        series.setdefault(name, []).append(printed_quantity(printed))
+        if printed.lstrip("+-$€£([~<>.")[
+            :1
+        ].isdigit():  # unlike "status: ok", it may be meant as a number
+            like_numbers.add(name)
+    if len(series) > MAX_NESTED:
+        report.warn(
+            doubt(
+                "many-numbers",
+                f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.",
+            )
+        )
+        series = dict(list(series.items())[-MAX_NESTED:])
+    found = Values()
+    for name, values in series.items():
+        numbers = in_one_unit([math.nan if value is None else value for value in values])
+        if numbers is None or set(values) == {None}:
+            report.dropped |= like_numbers & {name}
+        else:
+            kept = [None if value is None else number for value, number in zip(values, numbers)]
+            found[name] = kept if len(kept) > 1 else kept[0]
+    return found
+
+
+def _object_at(text: str, start: int) -> tuple[Values, int]:
+    """Return the JSON object that starts at a position, and its end.
+
+    The decoder gets more lines only while it needs them, because each of its errors counts all
+    lines before it.
+    """
+    size = 1
+    while True:
+        part = text[start : text.find("\n", start + size) + 1 or len(text)]
+        try:
+            found, length = json.JSONDecoder().raw_decode(part)
+        except json.JSONDecodeError as error:
+            if error.pos < len(part) or start + len(part) == len(text):
+                raise
+            size = 2 * len(part)
+        else:
+            return found, start + length
+
+
+def _pairs(line: str) -> list[tuple[str, str]]:
+    """Return the names and values in a line."""
+    if ":" not in line and "=" not in line:
+        return []
+    parts = END_OF_PAIR.sub(r"\1\2\n", line).splitlines()
+    pairs = []
+    for part in parts:
+        if separators := list(SEPARATOR.finditer(part)):
+            name, value = part[: separators[-1].start()], part[separators[-1].end() :]
+            if any(map(str.isalpha, name)) and value.strip() and name.count("(") == name.count(")"):
+                pairs.append((name.strip("-*= \t"), value.strip()))
+    # In "Ward A: wait=1, busy=2", the heading belongs to both names.
+    heading = "".join(pairs[0][0].rpartition(": ")[:2]) if pairs else ""
+    return pairs[:1] + [(heading + name, value) for name, value in pairs[1:]]
+
+
+def _spaced(text: str, report: Report) -> Values:
+    """Return the values of the lines that have only names and numbers: `hits 58 misses 142`."""
+    return _values((pair for line in _lines(text) for pair in _spaced_pairs(line.strip())), report)
+
+
+def _spaced_pairs(line: str) -> list[tuple[str, str]]:
+    for pattern in SPACED_PAIRS:
+        pairs, end = [], 0
+        while pair := pattern.match(line, end):
+            pairs.append((pair[1], pair[2]))
+            end = pair.end()
+        if end == len(line) and not DURATION.search(line):
+            return pairs
+    return []
+
+
+def _printed_table(text: str, report: Report) -> Values:
+    """Return the vector of R or the table with a header that ends a text."""
+    vector = text[max(0, text.rfind("[1]")) :]
+    if R_VECTOR.fullmatch(vector):
+        cells = [cell for cell in vector.split() if not cell.startswith("[")]
+        return {"result": [None if cell.upper() == "NA" else float(cell) for cell in cells]}
+    numbers = numbers_in(text)
+    return numbers.named() if numbers and numbers.header else blank_separated(text, report)
+
+
+class ResultFile:
+    """The file that `collect.file` names. Make this before the run, to tell new files from old.
+
+    `names` are for the columns of a table without a header.
+    """
+
+    def __init__(self, pattern: str, names: Sequence[str] = (), patterns: Patterns = None) -> None:
+        if Path(pattern).is_absolute():
+            raise Unusable(f"collect.file={pattern} must be relative, or runs would share the file")
+        self.pattern, self.names, self.folder = pattern, names, Path.cwd()
+        self.patterns = patterns
+        self.before = self._matches()
+        self.old_content = b""
+        if (self.folder / pattern).is_file():
+            with opened.unnoticed(), (self.folder / pattern).open("rb") as file:
+                self.old_content = file.read(MAX_BYTES)
+
+    def _matches(self) -> set[tuple[str, int]]:
+        return {(str(path), path.stat().st_mtime_ns) for path in self.folder.glob(self.pattern)}
+
+    def read(self, report: Report) -> Any:
+        """Return the values in the file.
+
+        Raises:
+            Unusable: the run has not written exactly one such file, or it cannot be read.
+        """
+        flush_files()
+        written = [Path(path) for path, _ in self._matches() - self.before]
+        key = f"collect.file={self.pattern}"
+        if len(written) != 1:
+            raise Unusable(
+                f"{key}: the run wrote {len(written) or 'no'} such files. Name one, starting from "
+                "the project's folder; * and ** match names and folders that vary"
+            )
+        (path,) = written
+        if path.stat().st_size > MAX_BYTES:
+            raise Unusable(f"{key} is larger than {MAX_BYTES >> 20} MiB: write a summary")
+        if not self._may_be_extended(path):
+            opened.note_output(path)
+        try:
+            content, suffix = path.read_bytes(), path.suffix.lower()
+            found = parse_file(content, suffix, report, self.names, self.patterns)
+        except RecursionError:
+            raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
+        except (ValueError, csv.Error) as error:
+            raise Unusable(f"{key} cannot be read: {error}") from error
+        if not self.patterns:
+            keep(report, self._tables(content, suffix, found))
+        return found
+
+    def _tables(self, content: bytes, suffix: str, found: Any) -> Iterator[tuple[str, Table]]:
+        """Yield the file as a table under its own name, or else the tables in its JSON."""
+        name = "file" if "*" in Path(self.pattern).stem else Path(self.pattern).stem
+        name = f"file.{name}" if name in ("model", "agents") else name
+        columns = found if type(found) is dict and not suffix.startswith(".json") else {}
+        if suffix in (".csv", ".tsv") and not self.names:
+            with suppress(ValueError):  # one without a header has been read as numbers
+                columns = csv_table(_decoded(content))
+        if lists := {key: values for key, values in columns.items() if type(values) is list}:
+            if len(set(map(len, lists.values()))) == 1:
+                yield name, Table(lists)
+        else:
+            yield from tables_in(found, (name,) if type(found) is list else ())
+
+    def _may_be_extended(self, path: Path) -> bool:
+        """Return whether the file may still have the user's earlier rows, which makes it an input."""
+        if str(path) not in dict(self.before):
+            return False
+        with opened.unnoticed():
+            content = path.read_bytes()
+        return content.startswith(self.old_content) and content != self.old_content
+
+
+def _decoded(content: bytes) -> str:
+    try:
+        return content.decode(json.detect_encoding(content))
+    except UnicodeDecodeError:
+        return content.decode("cp1252")
+
+
+def parse_file(
+    content: bytes,
+    suffix: str,
+    report: Report,
+    names: Sequence[str] = (),
+    patterns: Patterns = None,
+) -> Any:
+    """Return the values in a JSON, CSV or text file. `names` are for a table without a header."""
+    text = _decoded(content)
+    if patterns:
+        return _matched(text, patterns, report)
+    if suffix == ".json":
+        found = json.loads(text)
+        is_rows = type(found) is list and len(found) <= MAX_NESTED and {*map(type, found)} == {list}
+        return {f"result.{index}": row for index, row in enumerate(found)} if is_rows else found
+    if suffix == ".jsonl":
+        return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
+    if suffix in (".csv", ".tsv"):
+        return csv_columns(text, report, names)
+    named, numbers = _named(text, report), numbers_in(text)
+    is_single = numbers is not None and len(numbers.columns) == len(numbers.columns[0]) == 1
+    if numbers is not None and (names or not is_single):
+        if names:
+            named.pop("result", None)  # the last number of a single column
+        return named | numbers.named(names)
+    return named or _spaced(text, report) or _printed_table(text, report)

@@ -1,0 +1,55 @@
+"""Run a class that is usually stepped by its own method, such as `run()`, to compare the numbers."""
+
+from __future__ import annotations
+
+import signal
+from contextlib import suppress
+from typing import Any
+
+from ..calling.stepping import Driver
+from ..messages import Response
+from ..protocol import Values
+from ..reading.report import Report
+
+
+class _TooLong(BaseException):
+    """No `except Exception` of the model catches it."""
+
+
+def run_own_way(driver: Driver, way: Values) -> Response:
+    """Return the `readings` of the model afterwards, of which there are none if it takes too long.
+
+    `way` has the `method`, its `arguments`, the `seconds` that it may take, and the number of steps
+    after which `running` is set to false, `stop_after`.
+    """
+
+    def give_up(*_: object) -> None:
+        raise _TooLong
+
+    if way["stop_after"] is not None:
+        _stop_after(driver.model, way["stop_after"])
+    signal.signal(signal.SIGALRM, give_up)
+    signal.setitimer(signal.ITIMER_REAL, way["seconds"])
+    try:
+        returned = getattr(driver.model, way["method"])(**way["arguments"])
+    except _TooLong:
+        return {"readings": []}
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+    own = Report().flatten(returned, has_series=True)
+    return {"readings": [{**each, **own} for each in driver.readings()]}
+
+
+def _stop_after(model: Any, n_steps: int) -> None:
+    step, taken = model.step, list[None]()
+
+    def counted(*arguments: Any, **keywords: Any) -> Any:
+        returned = step(*arguments, **keywords)
+        taken.append(None)
+        if len(taken) == n_steps:
+            with suppress(AttributeError):  # a property
+                model.running = False
+        return returned
+
+    with suppress(AttributeError):  # it has slots
+        model.step = counted

@@ -1,0 +1,196 @@
+"""Take a model's first steps, to see what its `running` is and when it collects."""
+
+from __future__ import annotations
+
+import os
+import sys
+import traceback
+from pathlib import Path
+from typing import Any
+
+from ..calling.own_end import can_end_itself
+from ..calling.stepping import Driver, is_boolean, optional
+from ..hooks import before_call, is_from
+from ..libraries import copy
+from ..protocol import Unusable, Values, is_own_file
+from ..reading.collectors import Collector, mesa_count, numbers_of, random_state
+
+CHANGES = {
+    "os.rename": 2, "os.link": 2, "os.remove": 1, "os.rmdir": 1, "os.truncate": 1,
+    "os.chmod": 1, "os.utime": 1, "shutil.rmtree": 1, "sqlite3.connect": 1,
+}  # fmt: skip
+"""Events, and how many of their first arguments are paths."""
+OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
+"""They act on a link itself."""
+STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
+LEAST_STEPS, MOST_STEPS = 5, 20
+"""A model with collectors takes the former, and goes on while their values leave the order open."""
+
+
+class _Guard:
+    """Ends the trial before it changes a file outside the private copy, or starts a program."""
+
+    def __init__(self) -> None:
+        import tempfile  # only a trial needs it
+
+        caches = (os.path.expanduser(f"~/{name}") for name in (".cache", ".config"))  # noqa: PTH111
+        self._free = {os.path.realpath(each) for each in (copy().get("top", "/"), "/dev", *caches)}
+        self._temporary = Path(tempfile.gettempdir()).resolve()
+
+    def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if (event == "open" and arguments[2] & os.O_ACCMODE != os.O_RDONLY) or (
+            event == "os.mkdir" and not os.path.lexists(arguments[0])
+        ):
+            self._changing(arguments[0])
+        elif event == "os.symlink":
+            self._changing(arguments[1], follows_link=False)
+        elif event in CHANGES:
+            for path in arguments[: CHANGES[event]]:
+                self._changing(path, follows_link=event not in OF_A_NAME)
+        elif event in STARTS_A_PROGRAM and _is_called_by_the_model():
+            raise Unusable("it starts another program")
+
+    def _changing(self, file: Any, *, follows_link: bool = True) -> None:
+        if not isinstance(file, (str, bytes, os.PathLike)):
+            return
+        path = Path(os.fsdecode(file))
+        is_plain = follows_link or path.name in ("", "..")
+        path = Path(os.path.realpath(path)) if is_plain else path.parent.resolve() / path.name
+        if path.parent == self._temporary and not os.path.lexists(path):  # as `tempfile` makes them
+            self._free.add(str(path))
+        is_free = any(map(path.is_relative_to, self._free)) or "__pycache__" in path.parts
+        if is_own_file(str(path)) and not is_free and path != self._temporary:
+            raise Unusable(f"it would change {path}")
+
+
+def protect_shared_files() -> None:
+    """Let the trial leave no trace outside the private copy, as far as Python can tell."""
+    sys.addaudithook(_Guard().audit)
+
+
+def _is_called_by_the_model() -> bool:
+    """Return whether the nearest code outside Python's own library is the user's."""
+    files = (frame.f_code.co_filename for frame, _ in traceback.walk_stack(sys._getframe()))  # noqa: SLF001
+    nearest = next((f for f in files if "-packages" in f or is_own_file(f)), "<none>")
+    return is_own_file(nearest)
+
+
+def try_out(driver: Driver, horizon: int) -> Values:
+    """Return what the engine's `Trial` holds."""
+    running = _kind_of_running(driver.model)
+    orders = [_Order(each) for each in driver.find_collectors()]
+    for order in orders:
+        order.watch(orders)
+    names: Values = {}
+    while driver.length < min(horizon, MOST_STEPS):
+        names.update(driver.step())
+        running = running or _kind_of_running(driver.model)
+        for order in orders:
+            order.after_step(driver.length)
+        is_clear = driver.length >= LEAST_STEPS and all(each.is_settled for each in orders)
+        if not orders or is_clear or (running == "boolean" and not driver.model.running):
+            break
+    return {
+        "running": running,
+        "can_end": can_end_itself(type(driver.model), _agent_classes(driver.model)),
+        "source": driver.source,
+        "metrics": list(names),
+        "collects": {each.collector.name: each.timing for each in orders},
+        "changed_later": sorted({name for each in orders for name in each.changed_later}),
+    }
+
+
+def _agent_classes(model: Any) -> list[type]:
+    kinds = optional(model, "agent_types", ()) if is_from(type(model), "mesa") else ()
+    return [each for each in kinds if isinstance(each, type)] if isinstance(kinds, list) else []
+
+
+def _kind_of_running(model: Any) -> str | None:
+    value = optional(model, "running", _kind_of_running)
+    if callable(value):
+        return None
+    return "boolean" if is_boolean(value) else "other"
+
+
+class _Order:
+    """Compares what a model collects in a step with its values before and after that step."""
+
+    def __init__(self, collector: Collector) -> None:
+        self.collector, self.changed_later = collector, set[str]()
+        self._has_changed_before = self._has_changed_after = self._has_drawn_after = False
+        self._has_collected = False
+        self._follows_a_change = False
+        """Whether a reporter of any collector had changed in a step when this one collected."""
+        self._before, self._states = self._read(), [random_state(collector.model)]
+        self._unchanged = set(self._before)
+        self._counted: dict[str, str] = {}
+        """The reporters that give Mesa's count of steps, which rises before the model's step()."""
+
+    def watch(self, orders: list[_Order]) -> None:
+        """Look at the reporters of all these orders whenever this one's collector collects."""
+        own, model = self.collector.collector, self.collector.model
+
+        def note(collector: Any, *_: Any, **__: Any) -> None:
+            if collector is own:
+                self._states.append(random_state(model))
+                self._follows_a_change |= any(o.has_changed() for o in orders if o is not self)
+
+        if hasattr(type(own), "collect"):
+            before_call(type(own), "collect", note)
+        if "_user_step" in getattr(model, "__dict__", ()):
+            before_call(model, "_user_step", self._note_count)
+
+    @property
+    def timing(self) -> str:
+        """When the model collects, as `Trial.collects` of the engine says it."""
+        if self.changed_later:
+            return "between"
+        early = "mixed" if self._follows_a_change else "first"
+        if self._has_changed_after:
+            return early
+        if self._has_changed_before or (self._before and not self._has_collected):
+            return "last"
+        return early if self._has_drawn_after else "unknown"
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether to stop. A reporter that has not changed yet may do so before it is collected."""
+        return self.timing != "unknown" and not (self.timing == "first" and self._unchanged)
+
+    def has_changed(self) -> bool:
+        """Return whether the model has changed a reporter since the step began."""
+        return self._is_new(self._read())
+
+    def _is_new(self, values: dict[str, str]) -> bool:
+        return not values.items() <= {**self._before, **self._counted}.items()
+
+    def after_step(self, step: int) -> None:
+        """Note the evidence of a step."""
+        states, before, after = (
+            [*self._states, random_state(self.collector.model)],
+            self._before,
+            self._read(),
+        )
+        if self.collector.current is not None:
+            self._has_collected = True
+            self._has_drawn_after |= states[0] == states[-2] != states[-1]
+            collected = numbers_of(self.collector.collector)
+            self._follows_a_change |= self._is_new(collected)
+            for name, value in collected.items():
+                if after.get(name, value) == value:
+                    is_clock = value == repr(float(step))  # it does not show where the work is
+                    self._has_changed_before |= before.get(name) != value and not is_clock
+                elif before.get(name) == value:
+                    self._has_changed_after = True
+                elif name in before:
+                    self.changed_later.add(name)
+        self._unchanged = {name for name in self._unchanged if before.get(name) == after.get(name)}
+        self._before, self._states = after, states[-1:]
+
+    def _note_count(self, *_: Any, **__: Any) -> None:
+        count = mesa_count(self.collector.model)
+        self._counted = {name: value for name, value in self._read().items() if value == count}
+
+    def _read(self) -> dict[str, str]:
+        spare = self.collector.collect_now()
+        return {} if spare is self.collector.collector else numbers_of(spare)
