@@ -8,6 +8,7 @@ from prefect import flow, get_run_logger
 from pydantic import Field
 from rich.console import Console
 
+from quorumlab.flows.benchmarks.cases import SCHEDULED_NAMES
 from quorumlab.flows.commands.clean import clean_workspace
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.commands.replay import replay_run
@@ -48,7 +49,9 @@ def benchmark(
     folder = workspace_folder()
 
     def work(console: Console) -> bool:
-        cases = benchmarks.choose_cases(cases_of_suite(suite) if suite else [], None, None)
+        cases = benchmarks.choose_cases(
+            cases_of_suite(suite) if suite else SCHEDULED_NAMES, None, None
+        )
         before = benchmarks.newest_report(folder, cases)
         if baseline:
             before = (folder / benchmarks.FOLDER / baseline).with_suffix(".json")

@@ -191,9 +191,7 @@ PARTS = (
     Case("query", "ms", partial(measure_here, use_ledger, "query")),
 )
 CASES = (*PARTS, *Programs().cases().values())
-DEFAULT_NAMES = (
-    "everyday_mesa",
-    "everyday_numpy",
+SCHEDULED_NAMES = (
     "replicates_100",
     "step_100x100",
     "sweep_300",
@@ -201,6 +199,7 @@ DEFAULT_NAMES = (
     "insert",
     "query",
 )
+DEFAULT_NAMES = ("everyday_mesa", "everyday_numpy", *SCHEDULED_NAMES)
 DEFAULT_CASES = tuple(case for name in DEFAULT_NAMES for case in CASES if case.name == name)
 """The other cases run only when requested by name."""
 

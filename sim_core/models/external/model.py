@@ -51,7 +51,6 @@ from quorumlab.sim_core.models.external.settings import (
     name_of,
 )
 from quorumlab.sim_core.models.external.trials.rehearsal import (
-    DryRun,
     notes_without_rehearsal,
     rehearse,
 )
@@ -241,7 +240,7 @@ class External(
     ) -> ExternalRun:
         """Start or resume a run."""
         (replicate,) = replicates
-        return (DryRun if options.is_trial else ExternalRun)(settings, replicate, options)
+        return ExternalRun(settings, replicate, options)
 
     def rehearsal_notes(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]

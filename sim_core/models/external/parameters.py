@@ -16,10 +16,10 @@ from quorumlab.sim_core.models.external.worker.calling.arguments import (
     REPLACE,
     key_text,
 )
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 
-Values = dict[str, Any]
 SIMILAR = 0.8
 IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
 WAYS_OUT = {

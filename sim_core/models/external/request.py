@@ -74,21 +74,9 @@ def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -
 
 def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
     """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
-    request, binding = request_for(settings, replicate, host), binding_of(settings)
-    if edits := edited_files(settings, replicate, host):
-        request |= {"edits": edits, "has_edits": True}
-    if binding.kind == "script":
-        files = host.edited_files(settings, binding.kind)
-        request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
-        request["constants"] = [*settings.parameters, *seeds_of(settings, replicate)]
-    return request
-
-
-def request_for(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
-    """Return the request for a run, without checkpoints and edited files."""
     binding, seeds = binding_of(settings), seeds_of(settings, replicate)
     of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
-    return {
+    request: Request = {
         "task": None,
         "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},
         "parameters": {
@@ -111,3 +99,10 @@ def request_for(settings: ExternalSettings, replicate: Replicate, host: Host) ->
         "has_edits": False,
         "known": None if binding.kind == "script" else host.description.get("known"),
     }
+    if edits := edited_files(settings, replicate, host):
+        request |= {"edits": edits, "has_edits": True}
+    if binding.kind == "script":
+        files = host.edited_files(settings, binding.kind)
+        request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
+        request["constants"] = [*settings.parameters, *seeds]
+    return request

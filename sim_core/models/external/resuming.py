@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -20,11 +19,10 @@ from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.usage import usage_of
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
-
-Values = dict[str, Any]
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,6 @@ import math
 import time
 from collections.abc import Callable, Generator, Iterator
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
@@ -37,11 +36,11 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.steps import Steps, by_name
 from quorumlab.sim_core.models.external.trials.check import Check
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.versions.manifest import Opened
 
-Values = dict[str, Any]
 PROGRAM_EVERY = 50
 """Default steps between the checkpoints of a program, which cannot time them."""
 PROOF_SHARE = 0.02
@@ -82,6 +81,8 @@ class ExternalRun(SeparateProcess):
     ) -> None:
         """Find or start the model's process. A dry run takes no checkpoints and records nothing.
 
+        With `options.is_trial`, it records nothing either, but takes the checkpoints of a real run.
+
         Raises:
             ModelFailed: the model cannot be loaded.
         """
@@ -100,7 +101,9 @@ class ExternalRun(SeparateProcess):
         self._after_step: Callable[[int], None] = lambda _: None
         self._call = self._host.call(settings)
         naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
-        self._folder = RunFolder(self._host, naming, self._saved, settings.inputs, is_dry=is_dry)
+        self._folder = RunFolder(
+            self._host, naming, self._saved, settings.inputs, is_dry=is_dry or options.is_trial
+        )
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings
         self._saves = not is_dry and self._can_save()

@@ -11,8 +11,7 @@ from typing import Any
 
 from quorumlab.sim_core.models.external.editing import EditedFiles
 from quorumlab.sim_core.models.external.worker.messages import Description
-
-Values = dict[str, Any]
+from quorumlab.sim_core.models.external.worker.protocol import Values
 
 
 def signature_of(description: Description, kind: str, method: str, files: EditedFiles) -> Values:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import random
 import subprocess
 import sys
 from collections.abc import Callable
@@ -120,6 +121,66 @@ def test_macos_runs_a_sweep_of_a_users_model(macos: Python, tmp_path: Path) -> N
     assert done.returncode == 0, done.stderr
     metrics = [run["metrics"] for run in runs_of(tmp_path / "project")]
     assert [(each["square"], each["affinity"]) for each in metrics] == [(4, 0), (9, 0)]
+
+
+WALKERS = """
+import os, mesa
+IMPORTER, MADE = os.getpid(), []
+
+class Walkers(mesa.Model):
+    def __init__(self, size=1, seed=None):
+        super().__init__(seed=seed)
+        MADE.append(self)
+        self.size, self.place = size, 0
+        self.datacollector = mesa.DataCollector({"place": "place", "made": lambda _: len(MADE)})
+        print("new" if os.getpid() == IMPORTER else "fork")
+
+    def step(self):
+        self.place += self.size * self.random.randrange(100)
+        self.datacollector.collect(self)
+"""
+SWEEP = """
+import json, sys, quorumlab
+found = quorumlab.run(*sys.argv[1:], "model=external", "executor=inline", "check_seed=false", quiet=True)
+runs = found.runs.assign(start=[found.files(r)["printed.txt"].read_text().strip() for r in found.runs.run_id])
+print(runs.to_json(orient="records"))
+"""
+
+
+def sweep_of(python, *keys):
+    done = python("-c", SWEEP, *keys, *ALONE, "output.tables=false")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+def test_macos_forks_the_runs_of_a_mesa_sweep(macos, tmp_path):
+    (tmp_path / "project/model.py").write_text(WALKERS)
+    keys = "parameters.size=1,2", "experiment.seeds=[5,6]", "simulation.steps=8"
+    runs = sweep_of(macos, "program=model.py:Walkers", *keys)
+    walks = [sum(map(random.Random(seed).randrange, [100] * 8)) for seed in (5, 6)]
+    expected = [(size * walk, 1, "fork") for size in (1, 2) for walk in walks]
+    assert [(run["place"], run["made"], run["start"]) for run in runs] == expected
+
+
+@pytest.mark.parametrize(
+    ("in_a_fork", "starts"),
+    [
+        ("seed == 2 and os.abort()", ["fork", "new"]),
+        ("seed += 1", ["new"] * 2),
+        ("time.sleep(600)", ["new"] * 2),
+    ],
+)
+def test_macos_goes_on_with_interpreters_where_a_fork_fails(macos, tmp_path, in_a_fork, starts):
+    (tmp_path / "project/model.py").write_text(
+        "import os, time\nIMPORTER = os.getpid()\n"
+        "def f(seed=0):\n"
+        "    print('new' if os.getpid() == IMPORTER else 'fork')\n"
+        f"    if os.getpid() != IMPORTER: {in_a_fork}\n"
+        "    return {'y': seed}\n"
+    )
+    runs = sweep_of(macos, "program=model.py:f", "experiment.seeds=[1,2,3]")
+    assert [run["y"] for run in runs] == [1, 2, 3]
+    assert [run["start"] for run in runs][:2] == starts
 
 
 @pytest.mark.nightly

@@ -1,6 +1,7 @@
 """The libraries of later stages are imported while Prefect's server starts."""
 
 import threading
+from contextvars import copy_context
 
 import pytest
 
@@ -11,7 +12,7 @@ from quorumlab.sim_core.runs.plan import plan_runs
 
 @pytest.mark.parametrize(
     ("steps_until_it_answers", "expected"),
-    [(0, []), (1, ["great_expectations"]), (3, ["great_expectations", "scipy.special", "pandas"])],
+    [(0, []), (1, ["scipy.special"]), (2, ["scipy.special", "pandas"])],
 )
 def test_imports_happen_in_this_thread_and_only_until_the_server_answers(
     steps_until_it_answers, expected, tmp_path, monkeypatch
@@ -24,5 +25,5 @@ def test_imports_happen_in_this_thread_and_only_until_the_server_answers(
             "importlib.import_module",
             lambda name: imported.append((name, threading.current_thread())),
         )
-        warm_up.warm_up(config, plan)
+        copy_context().run(warm_up.warm_up, config, plan)
     assert imported == [(name, threading.current_thread()) for name in expected]

@@ -24,10 +24,10 @@ from quorumlab.sim_core.models.external.settings import (
 )
 from quorumlab.sim_core.models.external.trials.first_steps import trial_of
 from quorumlab.sim_core.models.external.worker.messages import Description
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
-Values = dict[str, Any]
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
 """Libraries with generators of their own, which quorumlab seeds."""
 

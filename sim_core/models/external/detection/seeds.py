@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Any
 
 from quorumlab.sim_core.config.seeds import EXAMPLE
 from quorumlab.sim_core.errors import ConfigurationError
@@ -12,10 +11,10 @@ from quorumlab.sim_core.models.external.binding import warning_fields
 from quorumlab.sim_core.models.external.editing import value_at
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, paths
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
-Values = dict[str, Any]
 RESERVED_SEEDS = ("rng", "seed", "random_state")
 SEED_NAMES = (
     *RESERVED_SEEDS, "random_seed", "rng_seed", "rand_seed", "rnd_seed", "rseed", "seed_value", "seed_val",

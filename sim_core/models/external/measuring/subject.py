@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -20,19 +19,17 @@ from quorumlab.sim_core.models.external.request import binding_of, prepared_requ
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, spelling, written
-from quorumlab.sim_core.models.external.settings import (
-    ExternalSettings,
-    name_of,
-)
+from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.trials.forks import time_limit
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.models.external.worker.startup._quorumlab_use import PATH
 from quorumlab.sim_core.runs.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.speed.timings import QUICK_SECONDS, Run, Sample
 from quorumlab.sim_core.text.messages import shortened
 
-Values = dict[str, Any]
 SECOND_RUN_BELOW = 20.0
 """Of a run of more seconds, the warm-up is not worth a second run."""
 REPEAT_SECONDS = 0.05
@@ -229,13 +226,11 @@ class Subject:
 
     def _limit(self, factor: float) -> Callable[[], None]:
         limit = self.runs[0].max_seconds
-        end = time.monotonic() + factor * limit
-
-        def poll() -> None:
-            if time.monotonic() > end:
-                raise RunTimeout(f"a run exceeded limits.max_seconds={limit:g}. Raise the limit")
-
-        return poll
+        return time_limit(
+            factor * limit,
+            f"a run exceeded limits.max_seconds={limit:g}. Raise the limit",
+            RunTimeout,
+        )
 
     def _failure(self, reason: str) -> ModelFailed:
         who = " ".join(filter(None, [self.name, "fails", self.version_name]))

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
 
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of
@@ -15,8 +14,8 @@ from quorumlab.sim_core.models.external.worker.calling.generators import derived
 from quorumlab.sim_core.models.external.worker.calling.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.models.external.worker.calling.seeds import PLAIN
 from quorumlab.sim_core.models.external.worker.messages import Request
+from quorumlab.sim_core.models.external.worker.protocol import Values
 
-Values = dict[str, Any]
 Lines = Iterator[str]
 MAX_REPORTED_STEPS = 200
 NOTE_PROGRESS = "earlier = progress(model)"

@@ -7,7 +7,6 @@ import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import Host
@@ -23,8 +22,8 @@ from quorumlab.sim_core.models.external.script.main_function import Found, MainF
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
+from quorumlab.sim_core.models.external.worker.protocol import Values
 
-Values = dict[str, Any]
 Lines = Iterator[str]
 TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
 SEARCH_PATHS = ("PATH", "PYTHONPATH")

@@ -17,17 +17,17 @@ from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.detection.detect import own_way_advice
 from quorumlab.sim_core.models.external.detection.seeds import LIKE_A_SEED
 from quorumlab.sim_core.models.external.pool import Host
-from quorumlab.sim_core.models.external.request import binding_of, prepared_request, request_for
+from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.parts.reading import mean_of
 from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.steps import one_by_one
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
+from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 
-Values = dict[str, Any]
 Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Request], Generator[Response]]
 REPEATED_SECONDS = 5.0
@@ -111,7 +111,8 @@ class Check:
     def _repeat(self, done: Response, ask: Ask) -> list[Response]:
         """Return the steps and the results of the script."""
         settings, host = self._settings, self._host
-        request = request_for(settings, self._replicate, host) | {"isolation": "fork"}
+        request = prepared_request(settings, self._replicate, host)
+        request |= {"isolation": "fork", "edits": {}}  # the script makes its own
         if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
             (last,) = ask(request)  # its script would only start the same line, at twice the cost
             return [last | {"means": _means(last)}]

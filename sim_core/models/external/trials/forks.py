@@ -42,13 +42,15 @@ class Forks:
         return has_crashed
 
 
-def time_limit(seconds: float, reason: str) -> Callable[[], None]:
-    """Return a function that raises `ModelFailed` once some time has passed."""
+def time_limit(
+    seconds: float, reason: str, error: type[Exception] = ModelFailed
+) -> Callable[[], None]:
+    """Return a function that raises an error once some time has passed."""
     end = time.monotonic() + seconds
 
     def poll() -> None:
         if time.monotonic() > end:
-            raise ModelFailed(reason)
+            raise error(reason)
 
     return poll
 

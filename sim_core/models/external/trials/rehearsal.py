@@ -26,16 +26,6 @@ TINY_SECONDS = 0.02
 """Below this, a fork is a large part of a run."""
 
 
-class DryRun(ExternalRun):
-    """A run that leaves no record in the workspace, but takes the checkpoints of a real one."""
-
-    def __init__(
-        self, settings: ExternalSettings, replicate: Replicate, options: ExecutionOptions
-    ) -> None:
-        super().__init__(settings, replicate, options, is_dry=True)
-        self._saves = self._can_save()
-
-
 def rehearse(
     settings: ExternalSettings,
     description: Description,

@@ -57,3 +57,8 @@ def before_call(owner: Any, name: str, action: Callable[..., object]) -> Callabl
 def is_from(kind: Any, library: str) -> bool:
     """Return whether a class has a base class in a library."""
     return any(base.__module__.split(".")[0] == library for base in getattr(kind, "__mro__", ()))
+
+
+def counters_of_mesa() -> dict[Any, Any]:
+    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed."""
+    return getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})

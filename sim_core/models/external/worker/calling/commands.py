@@ -124,9 +124,8 @@ class Command:
         Raises:
             Unusable: the command failed or reported no number.
         """
-        pattern, report = request["collect"]["file"], Report()
+        file, report = ResultFile.of(request["collect"]), Report()
         patterns = request["collect"]["patterns"]
-        file = ResultFile(pattern, request["collect"]["names"], patterns) if pattern else None
         command, variables = command_of(self.text, request)
         files.forget()
         printed = _run(command, variables, report)

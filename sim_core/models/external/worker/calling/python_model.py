@@ -15,6 +15,7 @@ from .. import forking
 from ..checkpoints.snapshots import run_steps
 from ..checkpoints.spatial_index import watch_indexes
 from ..gathering import gathered
+from ..hooks import counters_of_mesa
 from ..libraries import library_versions, may_use_numpy
 from ..messages import Description, Request, Response
 from ..protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
@@ -127,8 +128,7 @@ class PythonModel:
 
     def _prepare(self, request: Request) -> Function:
         """Seed the generators, and import the model if this run cannot use an earlier import."""
-        is_shared = request["seeding"] == "shared"
-        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
+        self.seeds.start(request)
         known, key = request["known"], (request["binding"]["kind"], request["binding"]["method"])
         may_share = known["is_shared"] or request["isolation"] == "none"
         if self.module is not None and may_share and not request["has_edits"]:
@@ -161,7 +161,7 @@ class PythonModel:
         given = with_seeds(request["parameters"], request["seeds"])
         try:
             if task is None:
-                counters = _counters_of_mesa()
+                counters = counters_of_mesa()
                 earlier = set(counters)
                 yield from self._run(adapter, given, request)
                 for model in counters.keys() - earlier:
@@ -192,11 +192,7 @@ class PythonModel:
     def _run(self, adapter: Function, given: Values, request: Request) -> Iterator[Response]:
         """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
         collect, printed_from = request["collect"], os.fstat(PRINTED).st_size
-        file = (
-            ResultFile(collect["file"], collect["names"], collect["patterns"])
-            if collect["file"]
-            else None
-        )
+        file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         started = adapter.start(given, request)
         if isinstance(started, Driver):
@@ -311,8 +307,3 @@ class PythonModel:
 def _has_no_number(value: Any) -> bool:
     report = Report()
     return report.are_texts(report.flatten(value, has_series=True))
-
-
-def _counters_of_mesa() -> dict[Any, Any]:
-    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed."""
-    return getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})

@@ -75,14 +75,9 @@ class PythonScript:
         """
         collect, report = request["collect"], Report()
         os.chdir(self.folder)
-        file = (
-            ResultFile(collect["file"], collect["names"], collect["patterns"])
-            if collect["file"]
-            else None
-        )
+        file = ResultFile.of(collect)
         printed_from = os.fstat(PRINTED).st_size
-        is_shared = request["seeding"] == "shared"
-        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
+        self.seeds.start(request)
         module = self._run(request["notebook"])
         _wait_for_threads()
         if request["isolation"] != "none":  # or the handlers of libraries would end later runs too

@@ -16,6 +16,7 @@ from collections.abc import Collection
 from typing import Any
 
 from ..hooks import when_imported
+from ..messages import Request
 from ..protocol import Values, doubt
 from .arguments import Make, make_object, with_values
 from .generators import GENERATORS, derived_seed, is_loaded, state_of
@@ -69,13 +70,11 @@ class Seeds:
         """Derive the seeds of a run before its fork, in which the first hash would be slow."""
         self._derived = {(seed, name): derived_seed(seed, name) for name in self._states}
 
-    def start(self, seed: int, *, is_passed: bool, is_shared: bool) -> None:
-        """Seed the generators for a run. `is_passed` says that a parameter takes the seed.
-
-        With `is_shared`, all get the same seed. Replays of runs before 0.3.0 ask for that too.
-        """
-        self._seed, self._is_shared, self._n_models = seed, is_shared, 0
-        self._holder = "parameter" if is_passed else "globals"
+    def start(self, request: Request) -> None:
+        """Seed the generators for a run. With shared seeding, as before 0.3.0, all get the same seed."""
+        self._seed, self._n_models = request["seed"], 0
+        self._is_shared = request["seeding"] == "shared"
+        self._holder = "parameter" if request["is_seed_passed"] else "globals"
         self.drawn_at_import, self.of_mesa = [], None
         self._shared_states, self._mesa_random = {}, None
         self._seed_globals()

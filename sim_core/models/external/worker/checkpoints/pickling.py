@@ -72,12 +72,17 @@ class _Unpickler(pickle.Unpickler):  # nosec B301
         self._file = file
 
     def find_class(self, module: str, name: str) -> Any:
-        package, _, own = module.partition(".")
-        if package == __name__.partition(".")[0]:  # until 0.4.0, the worker had no folders
-            folders = (f for f in FOLDERS if os.access(f"{WORKER}/{f}/{own}.py", os.F_OK))
-            module = ".".join([package, *folders, own])
-        found = super().find_class(module, name)
+        found = super().find_class(_todays_name(module), name)
+        if found is importlib.import_module:
+            return lambda saved, *more: found(_todays_name(saved), *more)
         return partial(found, self._file) if found is _read_array else found
+
+
+def _todays_name(module: str) -> str:
+    """Until 0.4.0, the worker's modules were in no folders."""
+    package, _, own = module.partition(".")
+    folders = (f for f in FOLDERS if os.access(f"{WORKER}/{f}/{own}.py", os.F_OK))
+    return ".".join([package, *folders, own]) if package == "quorumlab_worker" else module
 
 
 def _read_array(file: Any, from_end: int, shape: Any, dtype: Any, order: str) -> Any:

@@ -15,7 +15,6 @@ import json
 import os
 import random
 import stat
-import sys
 import time
 import zlib
 from collections.abc import Callable, Iterator
@@ -26,6 +25,7 @@ from .. import opened
 from ..calling.generators import generator_states, set_generator_states, state_of
 from ..calling.loading import own_modules
 from ..calling.stepping import Driver
+from ..hooks import counters_of_mesa
 from ..messages import Request, Response
 from ..protocol import Unusable, Values, doubt
 from ..reading.collections_log import DATA, lacks_earlier_values
@@ -201,8 +201,7 @@ def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
 
 def _release_model(driver: Driver) -> None:
     """Free the new model's memory for the saved one, which replaces it and Mesa's counter for it."""
-    counters = getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})
-    counters.clear()
+    counters_of_mesa().clear()
     driver.model = driver.simulator = None
     gc.collect()
 

@@ -251,6 +251,12 @@ class ResultFile:
             with opened.unnoticed(), (self.folder / pattern).open("rb") as file:
                 self.old_content = file.read(MAX_BYTES)
 
+    @classmethod
+    def of(cls, collect: Values) -> ResultFile | None:
+        """Return the file that the settings name, if any."""
+        file = collect["file"]
+        return cls(file, collect["names"], collect["patterns"]) if file else None
+
     def _matches(self) -> set[tuple[str, int]]:
         return {(str(path), path.stat().st_mtime_ns) for path in self.folder.glob(self.pattern)}
 

@@ -305,4 +305,5 @@ def test_each_run_has_its_own_files_until_its_experiment_is_deleted(tmp_path, mo
         assert (tmp_path / "project" / f"only-{n}.txt").read_text() == f"{n}\n"
         assert (tmp_path / "export" / "run_files" / run_id / "printed.txt").read_text() == "bye\n"
     delete_named(workspace, done.name, Console(quiet=True))
-    assert not list((workspace / "run_files").iterdir())
+    (small,) = (workspace / "run_files").iterdir()
+    assert b"bye" not in small.read_bytes()
