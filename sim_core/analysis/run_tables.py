@@ -116,7 +116,7 @@ class RunTables:
         """Return some columns and steps of a run's table, with the types of all runs."""
         names = self.schema.names if columns is None else list(dict.fromkeys(columns))
         own = self._schemas[part.stored.schema].names
-        with self.reading(part), pq.ParquetFile(part.file.source()) as file:
+        with self.reading(part), pq.ParquetFile(part.file.source(), pre_buffer=False) as file:
             wanted = [name for name in own if name in names]
             if steps is None or not part.stored.rows:
                 table = file.read(wanted, use_threads=False)

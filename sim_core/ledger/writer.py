@@ -18,7 +18,7 @@ MAX_SEGMENTS = 500
 """Most segments in the queue, and so in one transaction."""
 MAX_BYTES = 64 * 1024 * 1024
 """Most bytes of segments in the queue; a single one may be larger."""
-FLUSH_SECONDS = 0.2
+FLUSH_SECONDS = 0.5
 """Time to collect segments. A transaction per segment would take longer than its steps."""
 
 

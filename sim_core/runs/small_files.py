@@ -5,7 +5,6 @@ A file is known by its run's folder and its name there, also if that folder does
 
 from __future__ import annotations
 
-import io
 import sqlite3
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
@@ -115,12 +114,15 @@ class StoredFile(NamedTuple):
         Raises:
             OSError: it is missing or cannot be read.
         """
-        source = self.source()
-        return source.read_bytes() if isinstance(source, Path) else source.getvalue()
+        return self.path.read_bytes() if (content := self._small()) is None else content
 
-    def source(self) -> Path | io.BytesIO:
-        """Return what a reader such as PyArrow can open."""
+    def source(self) -> Any:
+        """Return what PyArrow can open."""
+        import pyarrow as pa  # slow, and most runs have no tables
+
+        return self.path if (content := self._small()) is None else pa.BufferReader(content)
+
+    def _small(self) -> bytes | None:
         if self.path.is_file():
-            return self.path
-        content = SmallFiles(self.folder.parent).read(self.folder.name, self.name)
-        return self.path if content is None else io.BytesIO(content)
+            return None
+        return SmallFiles(self.folder.parent).read(self.folder.name, self.name)

@@ -21,7 +21,7 @@ from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
 
 MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
-"""Bounds on the time that a batch should take. Each costs the driver some milliseconds."""
+"""Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
 MAX_RUNS = 1_000
 LONG_SECONDS = 1.0
 """Shorter runs keep their order."""
@@ -96,9 +96,11 @@ class Schedule:
         self._points: dict[str, _Point] = {}
         self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
         """A heap for each kind of run, in which a point's earlier ranks stay."""
-        self._n_runs = self._n_untried = self._n_batches = 0
+        self._n_runs = self._n_batches = 0
         self._seconds = 0.0
         """What the waiting runs of measured points will take."""
+        self._least_seconds = MIN_SECONDS
+        """A longer experiment need not end as evenly."""
         self.batch_seconds = 0.0
         """What the latest batch is meant to take."""
         self._unchecked = specs[-1].point if checks_seed else None
@@ -125,7 +127,6 @@ class Schedule:
             point.units[-1] += group
             self._count(point, group, 1)
             if is_new:
-                self._n_untried += not point.n_taken
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
     def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
@@ -133,7 +134,7 @@ class Schedule:
         specs = [spec for point in self._points.values() for unit in point.units for spec in unit]
         for point in self._points.values():
             point.units, point.n_steps = deque(), 0
-        self._n_runs, self._n_untried, self._seconds = 0, 0, 0.0
+        self._n_runs, self._seconds = 0, 0.0
         self.add(spec for spec in specs if not is_removed(spec))
         return list(filter(is_removed, specs))
 
@@ -165,9 +166,10 @@ class Schedule:
         """Return the next batch, whose runs are of one kind. Some of that kind must be waiting."""
         self._learn()
         kind = kind or self.kinds()[0]
-        target = min(MAX_SECONDS, max_seconds, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
-        self.batch_seconds = target
-        untried = math.ceil(self._n_untried / (4 * n_workers))
+        part = self._seconds / (2 * n_workers)
+        self._least_seconds = max(self._least_seconds, min(LONG_SECONDS, part / 20))
+        target = self.batch_seconds = min(MAX_SECONDS, max_seconds, max(self._least_seconds, part))
+        untried = math.ceil(min(len(self._points), self._n_runs) / (4 * n_workers))
         specs, share = self._with_check(kind), 0.0
         while len(specs) < max_runs and (first := self._first(kind)):
             label, point = first
@@ -227,7 +229,6 @@ class Schedule:
             point.units.appendleft(unit[max_runs:])
             unit = unit[:max_runs]
         self._count(point, unit, -1)
-        self._n_untried -= not point.n_taken
         point.n_taken += 1
         if point.units:
             heapq.heapreplace(self._ranks[point.kind], (point.rank, label))
