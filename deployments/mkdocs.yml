@@ -129,6 +129,7 @@ nav:
       - guides/upgrade.md
       - explanation/reliability.md
       - explanation/performance.md
+      - explanation/adapter.md
   - Built-in model:
       - explanation/model.md
       - explanation/studies.md

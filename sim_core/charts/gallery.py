@@ -8,6 +8,7 @@ from itertools import chain
 import altair as alt
 import numpy as np
 import pandas as pd
+from altair.utils.schemapi import debug_mode
 
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.findings import Report
@@ -57,9 +58,10 @@ Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
 def render(parts: Iterable[Section]) -> Gallery:
     """Render the sections that have charts."""
     pictures: Gallery = {}
-    for title, charts in parts:
-        for name, chart in charts.items():
-            pictures.setdefault(title, []).append(render_chart(for_file(name, charts), chart))
+    with debug_mode(False):  # or Altair checks each part of a chart against its schema
+        for title, charts in parts:
+            for name, chart in charts.items():
+                pictures.setdefault(title, []).append(render_chart(for_file(name, charts), chart))
     return pictures
 
 
