@@ -23,7 +23,7 @@ _OF_WORKER = {
     "report returned tables text units ",
     "checkpoints": "containers global_state idle_objects obstacles pickling snapshots spatial_index "
     "state_file written ",
-    "trials": "by_hand own_way table_sample trial ",
+    "trials": "by_hand own_way trial ",
 }
 MOVED = {
     # The first release had no package `quorumlab`.
@@ -151,6 +151,7 @@ MOVED = {
     f"quorumlab.{_EXTERNAL}.table_sizes": [f"{_EXTERNAL}.trials.table_sizes"],
     f"quorumlab.{_EXTERNAL}.rehearsal": [f"{_EXTERNAL}.trials.rehearsal"],
     f"quorumlab.{_EXTERNAL}.check": [f"{_EXTERNAL}.trials.check"],
+    f"quorumlab.{_EXTERNAL}.worker.table_sample": [f"{_EXTERNAL}.worker.trials.trial"],
     **{
         f"quorumlab.{_EXTERNAL}.worker.{name}": [f"{_EXTERNAL}.worker.{folder}.{name}"]
         for folder, names in _OF_WORKER.items()

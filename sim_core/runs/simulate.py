@@ -127,9 +127,10 @@ class Segment:
 
     @property
     def n_bytes(self) -> int:
-        """The size of its checkpoint, rows and series."""
+        """The size of its checkpoint, rows, series and files."""
         rows = sum(entries.nbytes for entries in self.rows.values())
-        return len(self.checkpoint or b"") + rows + sum(map(len, self.series.values()))
+        contents = sum(map(len, self.series.values())) + sum(map(len, self.files.values()))
+        return len(self.checkpoint or b"") + rows + contents
 
 
 def simulate(spec: RunSpec, checkpoint: bytes | None = None, **options: Any) -> Iterator[Segment]:

@@ -103,10 +103,13 @@ class StoredFile(NamedTuple):
         """Its place as a file of its own."""
         return self.folder / self.name
 
+    def is_small(self) -> bool:
+        """Return whether it is among the small files. It may be unpacked as well."""
+        return self.name in SmallFiles(self.folder.parent).names(self.folder.name)
+
     def exists(self) -> bool:
         """Return whether it is in either place."""
-        small = SmallFiles(self.folder.parent)
-        return self.path.is_file() or self.name in small.names(self.folder.name)
+        return self.path.is_file() or self.is_small()
 
     def read_bytes(self) -> bytes:
         """Return its content.

@@ -40,16 +40,20 @@ def write_data_sets(workspace: Path, folder: Path, records: Sequence[RunRecord])
             first = parts[0]
             point = folder / TABLES / for_file(name, names) / places[first.run.label]
             files.append(file := point / f"{first.run.replicate:05d}.parquet")
-            if len(parts) == 1 and first.file.path.is_file() and tables.is_common(first):
+            if len(parts) == 1 and _has_own_file(first) and tables.is_common(first):
                 link_whole(file, first.file.path)
             else:
                 write_whole(file, as_parquet(pa.concat_tables(map(tables.read, parts))))
     return files
 
 
+def _has_own_file(part: Part) -> bool:
+    return part.file.path.is_file() and not part.file.is_small()
+
+
 def _by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
     """Yield the parts that go into each file of a data set."""
-    for (_, has_file), alike in groupby(parts, lambda p: (p.run.label, p.file.path.is_file())):
+    for (_, has_file), alike in groupby(parts, lambda p: (p.run.label, _has_own_file(p))):
         together, n_rows = list[Part](), 0
         for part in alike:
             if together and (has_file or n_rows + part.stored.rows > MAX_ROWS):

@@ -8,6 +8,7 @@ import sys
 import time
 import weakref
 from collections.abc import Callable, Hashable, Iterator
+from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
@@ -98,15 +99,23 @@ class Host:
             ModelFailed: the model has failed.
         """
         self.process()
-        self.last_isolation = self.forks.isolation(
-            request, self.description, self.ask, self.start_seconds
-        )
+        ask, seconds = partial(self.ask, max_mb=max_mb), self.start_seconds
+        self.last_isolation = self.forks.isolation(request, self.description, ask, seconds)
+        if self.forks.is_proved is False and self._isolation is None:
+            self._isolation = "process"  # runs may need what the import holds, such as a lock
+            self.end_process()
         process, self.is_clean = self.process(), False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
             self.checkout.save_stamps()
         sent = request | {"edits": {}, "isolation": self.last_isolation, "sent_at": time.time()}
         return process.ask(sent, poll, max_mb)
+
+    @property
+    def answering(self) -> ModelProcess:
+        """The process that has got the last request."""
+        assert self._process is not None
+        return self._process
 
     def end_process(self) -> None:
         """Stop the process and all that it has started. The next run gets a new one."""
@@ -258,19 +267,14 @@ def adopt(host: Host, version: Version) -> None:
         _hosts.pop(next(iter(_hosts))).close()
 
 
-def running_host(settings: ExternalSettings) -> Host | None:
-    """Return the host of a model's version, if this process has one."""
-    host = _hosts.get(_key_of(settings))
-    return host if host is not None and host.checkout.version.id == settings.frozen else None
-
-
 def host_of(settings: ExternalSettings) -> Host:
     """Return the host of a model's version.
 
     Raises:
         WorkspaceError: the stored version is incomplete.
     """
-    if (host := running_host(settings)) is None:
+    host = _hosts.get(_key_of(settings))
+    if host is None or host.checkout.version.id != settings.frozen:
         store = VersionStore(settings.workspace)
         version = store.version(settings.frozen)
         adopt(host := Host(settings, version, store), version)

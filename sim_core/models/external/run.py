@@ -87,7 +87,7 @@ class ExternalRun(SeparateProcess):
             ModelFailed: the model cannot be loaded.
         """
         self._host = host or host_of(settings)
-        self._process = self._host.process()
+        self._host.process()
         settings = with_binding(settings, self._host)
         self._settings, self._replicate, self._options = settings, replicate, options
         self._binding = binding_of(settings)
@@ -173,13 +173,13 @@ class ExternalRun(SeparateProcess):
 
     def look(self) -> Look:
         """Say where the run stands. Until its request, the process has the output of another."""
-        return self._process.look() if self._has_asked else Look(self._step, str)
+        return self._host.answering.look() if self._has_asked else Look(self._step, str)
 
     def evidence(self) -> Evidence:
         """Return what the run has printed and written before it failed."""
         if not self._has_asked:
             return Evidence(self._step)
-        process, printed = self._process, self._process.printed(MAX_PRINTED_BYTES)
+        printed = (process := self._host.answering).printed(MAX_PRINTED_BYTES)
         try:
             files = self._folder.after_failure()
         except OSError as error:
@@ -274,7 +274,7 @@ class ExternalRun(SeparateProcess):
         outputs = collected.outputs.entries if collected.outputs else ()
         if appended := [output.name for output in outputs if output.kind == "appended"]:
             details["appended"] = appended
-        if printed := self._process.printed(MAX_PRINTED_BYTES):
+        if printed := self._host.answering.printed(MAX_PRINTED_BYTES):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
         if records := done.pop("records", None):
@@ -322,11 +322,11 @@ class ExternalRun(SeparateProcess):
 
     def _ask(self, request: Request) -> Generator[Response]:
         """Send a request and yield the model's responses."""
-        self._process = self._host.process()
+        self._host.process()
 
         def poll() -> None:
             self._has_asked = True
-            self._after_step(self._process.step)
+            self._after_step(self._host.answering.step)
 
         try:
             yield from self._host.ask(request, poll, self._options.memory_mb)

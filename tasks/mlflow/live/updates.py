@@ -112,7 +112,10 @@ class LiveUpdates:
             yield replace(session, listener=cast("ProgressListener", changes))
             is_alone = session.config.executor.kind == "inline"
             if changes.has_simulated and changes.n_points >= MANY_POINTS and not is_alone:
-                self._start()
+                try:
+                    self._start()
+                except OSError as error:
+                    LOG.info("no process for MLflow starts, so this one publishes: %s", error)
         finally:
             with self._starting:
                 self._stopped.set()

@@ -183,6 +183,16 @@ def test_macos_goes_on_with_interpreters_where_a_fork_fails(macos, tmp_path, in_
     assert [run["start"] for run in runs][:2] == starts
 
 
+def test_macos_runs_a_model_whose_import_locks_a_file(macos, tmp_path):
+    (tmp_path / "project/model.py").write_text(
+        f"import fcntl\nLOCK = open({str(tmp_path / 'lock')!r}, 'w')\n"
+        "fcntl.flock(LOCK, fcntl.LOCK_EX | fcntl.LOCK_NB)\n"
+        "def f(seed=0): return print('locked') or {'y': seed}\n"
+    )
+    runs = sweep_of(macos, "program=model.py:f", "experiment.seeds=[1,2]")
+    assert [run["y"] for run in runs] == [1, 2]
+
+
 @pytest.mark.nightly
 def test_macos_runs_the_built_in_model(macos: Python, tmp_path: Path) -> None:
     tiny = ("simulation.nodes=8", "simulation.steps=10", "experiment.replicates=1")

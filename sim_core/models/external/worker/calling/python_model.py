@@ -26,8 +26,7 @@ from ..reading.report import Report
 from ..reading.returned import metrics_of, unpacked
 from ..reading.text import ResultFile, read_printed
 from ..trials.own_way import run_own_way
-from ..trials.table_sample import sample_tables
-from ..trials.trial import try_out
+from ..trials.trial import sample_tables, try_out
 from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .arguments import describe, parameters_of
 from .facts import facts_of

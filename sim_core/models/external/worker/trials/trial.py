@@ -1,9 +1,10 @@
-"""Take a model's first steps, to see what its `running` is and when it collects."""
+"""Take a model's first steps, to see what its `running` is, when it collects, and how much."""
 
 from __future__ import annotations
 
 import os
 import sys
+import time
 import traceback
 from pathlib import Path
 from typing import Any
@@ -12,8 +13,11 @@ from ..calling.own_end import can_end_itself
 from ..calling.stepping import Driver, is_boolean, optional
 from ..hooks import before_call, is_from
 from ..libraries import copy
+from ..messages import Response
 from ..protocol import Unusable, Values, is_own_file
-from ..reading.collectors import Collector, mesa_count, numbers_of, random_state
+from ..reading.collections_log import notes_of
+from ..reading.collectors import Collector, collectors_of, mesa_count, numbers_of, random_state
+from ..reading.kept_tables import keep
 
 CHANGES = {
     "os.rename": 2, "os.link": 2, "os.remove": 1, "os.rmdir": 1, "os.truncate": 1,
@@ -23,6 +27,7 @@ CHANGES = {
 OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
 """They act on a link itself."""
 STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
+SAMPLE_SECONDS = 0.1
 LEAST_STEPS, MOST_STEPS = 5, 20
 """A model with collectors takes the former, and goes on while their values leave the order open."""
 
@@ -98,6 +103,19 @@ def try_out(driver: Driver, horizon: int) -> Values:
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }
+
+
+def sample_tables(driver: Driver, horizon: int) -> Response:
+    """Return the tables of the first steps with all their collections, and the number of these steps."""
+    driver.every, end = 1, time.monotonic() + SAMPLE_SECONDS
+    while driver.running and driver.length < min(horizon, LEAST_STEPS):
+        driver.step()
+        if time.monotonic() > end:
+            break
+    collectors = collectors_of(driver.model).values()
+    n_collected = max((len(notes_of(each)["steps"]) for each in collectors), default=driver.length)
+    keep(driver.report, driver.tables())
+    return {"records": driver.report.records, "length": driver.length, "collections": n_collected}
 
 
 def _agent_classes(model: Any) -> list[type]:
