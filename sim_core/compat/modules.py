@@ -16,8 +16,8 @@ _NETWORK = "sim_core.network"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
 _EXTERNAL = "sim_core.models.external"
 _OF_WORKER = {
-    "calling": "adapters arguments assignments commands constants facts generators hydra_app "
-    "literals loading notebooks own_end program_lines python_model python_script "
+    "calling": "adapters arguments assignments constants facts hydra_app "
+    "literals loading notebooks own_end "
     "requirements seeds source spelling stepping wrappers ",
     "reading": "agent_tables attributes collections_log collectors columns kept_tables recorders "
     "report returned tables text units ",
@@ -149,7 +149,6 @@ MOVED = {
     # Moved after 0.4.0.
     f"quorumlab.{_EXTERNAL}.detection.trials": [f"{_EXTERNAL}.trials.first_steps"],
     f"quorumlab.{_EXTERNAL}.table_sizes": [f"{_EXTERNAL}.trials.table_sizes"],
-    f"quorumlab.{_EXTERNAL}.rehearsal": [f"{_EXTERNAL}.trials.rehearsal"],
     f"quorumlab.{_EXTERNAL}.check": [f"{_EXTERNAL}.trials.check"],
     f"quorumlab.{_EXTERNAL}.worker.table_sample": [f"{_EXTERNAL}.worker.trials.trial"],
     **{

@@ -41,7 +41,7 @@ class SmallFiles:
             with self._opened("rwc") as database, database:
                 if not self.path.stat().st_size:
                     database.execute("PRAGMA auto_vacuum=FULL")  # so that `clean` frees the disk
-                database.execute("PRAGMA secure_delete=FAST")
+                database.execute("PRAGMA secure_delete=ON")
                 database.execute("BEGIN IMMEDIATE")
                 database.execute(TABLE)
                 database.executemany("DELETE FROM file WHERE folder = ?", zip(folders, strict=True))

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any, Literal
 
@@ -16,6 +17,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "command", "program"]
 SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
 Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
+LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 

@@ -101,3 +101,9 @@ def _of_a_step(binding: Binding) -> str:
     if binding.source == "collectors":
         return "Mesa's table, as the model collects it" + _guessed(binding, "read_again")
     return f"{AFTER_EACH_STEP.get(str(binding.source), 'what it reports')} after each step"
+
+
+def own_way_advice(program: str, method: str) -> str:
+    """Return how to choose between a class's own method and its steps."""
+    name = name_of(program)
+    return f"To use it, name {name}.{method} in --model, and otherwise {name}.step."

@@ -15,7 +15,7 @@ from quorumlab.sim_core.models.external.edits.python_source import PythonSource
 from quorumlab.sim_core.models.external.edits.templates import Template
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.calling.arguments import with_values
-from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
 from quorumlab.sim_core.versions.mentions import absolute

@@ -42,6 +42,10 @@ from quorumlab.sim_core.models.external.parameters import given_parameters, miss
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.project_versions import ExternalVersions
 from quorumlab.sim_core.models.external.provenance import ExternalProvenance
+from quorumlab.sim_core.models.external.rehearsal import (
+    notes_without_rehearsal,
+    rehearse,
+)
 from quorumlab.sim_core.models.external.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import (
@@ -49,10 +53,6 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalExperiment,
     ExternalSettings,
     name_of,
-)
-from quorumlab.sim_core.models.external.trials.rehearsal import (
-    notes_without_rehearsal,
-    rehearse,
 )
 from quorumlab.sim_core.models.external.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of

@@ -13,11 +13,11 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.models.external.editing import EditedFiles
+from quorumlab.sim_core.models.external.isolation import Forks
 from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.signatures import signature_of
-from quorumlab.sim_core.models.external.trials.forks import Forks
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response

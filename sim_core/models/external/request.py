@@ -9,7 +9,7 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
-from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request
 
 FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")

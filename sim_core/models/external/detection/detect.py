@@ -13,6 +13,7 @@ from quorumlab.sim_core.models.external.binding import (
     takes_steps,
     warning_fields,
 )
+from quorumlab.sim_core.models.external.binding_words import own_way_advice
 from quorumlab.sim_core.models.external.detection.seeds import SeedGuess
 from quorumlab.sim_core.models.external.parameters import recorded
 from quorumlab.sim_core.models.external.pool import Host, described
@@ -211,12 +212,6 @@ def _expect_callable_step(settings: ExternalSettings, description: Description) 
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
             "calls it without arguments. Let __init__ take them instead"
         )
-
-
-def own_way_advice(program: str, method: str) -> str:
-    """Return how to choose between a class's own method and its steps."""
-    name = name_of(program)
-    return f"To use it, name {name}.{method} in --model, and otherwise {name}.step."
 
 
 def _about_reading(trial: Trial) -> list[Doubt]:

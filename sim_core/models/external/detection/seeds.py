@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from quorumlab.sim_core.config.seeds import EXAMPLE
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.binding import warning_fields
+from quorumlab.sim_core.models.external.binding import LIKE_A_SEED, warning_fields
 from quorumlab.sim_core.models.external.editing import value_at
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, paths
@@ -25,7 +25,6 @@ SEED_NAMES = (
 PLAIN_NAMES = [name.replace("_", "") for name in SEED_NAMES]
 REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
 """Such a parameter takes the seed if the model's code makes a seed of it."""
-LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
 SET_PER_REPLICATE = (
     f"the seed is set per replicate. To choose the seeds, list them, as in {EXAMPLE}"
 )

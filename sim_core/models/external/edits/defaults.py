@@ -8,10 +8,10 @@ from collections.abc import Container, Mapping
 from typing import Any
 
 from quorumlab.sim_core.models.external.worker.calling.arguments import is_plain, key_text
-from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.messages import without_logins
 
 Path = tuple[str, ...]
+Values = dict[str, Any]
 MAX_CHARACTERS = 1_000
 MAX_VALUES = 100
 """A large dictionary with more values is data. One with fewer is a section of settings."""

@@ -7,7 +7,7 @@ from quorumlab.sim_core.models.external.script.main_function import (
     Lines,
     MainFunction,
 )
-from quorumlab.sim_core.models.external.worker.calling.program_lines import REQUEST_KEYS
+from quorumlab.sim_core.models.external.worker.program_lines import REQUEST_KEYS
 
 BEGIN, END = "_clock.begin()", "_clock.end()"
 

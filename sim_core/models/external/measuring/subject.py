@@ -12,6 +12,7 @@ from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.models.external.isolation import time_limit
 from quorumlab.sim_core.models.external.measuring.script import MeasuredMain
 from quorumlab.sim_core.models.external.outputs import Collected
 from quorumlab.sim_core.models.external.pool import Host
@@ -20,7 +21,6 @@ from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, spelling, written
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
-from quorumlab.sim_core.models.external.trials.forks import time_limit
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.models.external.worker.protocol import Values

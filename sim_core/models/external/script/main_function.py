@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.calling.commands import command_of
-from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
-from quorumlab.sim_core.models.external.worker.calling.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.models.external.worker.calling.seeds import PLAIN
+from quorumlab.sim_core.models.external.worker.commands import command_of
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request
+from quorumlab.sim_core.models.external.worker.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.models.external.worker.protocol import Values
 
 Lines = Iterator[str]

@@ -20,7 +20,7 @@ from quorumlab.sim_core.models.external.request import (
 from quorumlab.sim_core.models.external.script.assembly import assembled, taken_names
 from quorumlab.sim_core.models.external.script.main_function import Found, MainFunction
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.models.external.worker.protocol import Values
 

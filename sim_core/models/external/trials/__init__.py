@@ -1,1 +1,1 @@
-"""Every execution of a model that is no run of an experiment."""
+"""Try a model before its runs, and check one of them."""

@@ -13,9 +13,8 @@ from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.models.external.binding import Binding
-from quorumlab.sim_core.models.external.detection.detect import own_way_advice
-from quorumlab.sim_core.models.external.detection.seeds import LIKE_A_SEED
+from quorumlab.sim_core.models.external.binding import LIKE_A_SEED, Binding
+from quorumlab.sim_core.models.external.binding_words import own_way_advice
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.script.main_function import Found

@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .calling.loading import is_script, may_be_started, parts_of
-from .calling.python_model import PythonModel
 from .messages import Description, Request, Response
 from .protocol import Unusable
+from .python_model import PythonModel
 from .trials.by_hand import run_script
 from .trials.trial import protect_shared_files
 
 if TYPE_CHECKING:
-    from .calling.commands import Command, Program
-    from .calling.python_script import PythonScript
+    from .commands import Command, Program
+    from .python_script import PythonScript
 
 
 class Target:
@@ -28,13 +28,13 @@ class Target:
         if parts_of(text) is not None:
             self.python = PythonModel(text)
         elif is_script(text) and Path(text).is_file():
-            from .calling.python_script import PythonScript  # other models start sooner without it
+            from .python_script import PythonScript  # other models start sooner without it
 
             self.python = PythonScript(text)
 
     @cached_property
     def _commands(self) -> tuple[Command, Program]:
-        from .calling.commands import (  # it imports `threading`, which slows every fork
+        from .commands import (  # it imports `threading`, which slows every fork
             Command,
             Program,
         )

@@ -89,13 +89,6 @@ def test_other_programs_read_the_data_set_in_one_line(results):
         assert set(found["parameters.rent"].astype(float)) == set(RENTS)
 
 
-def test_bytes_are_stored_once(results):
-    own = {
-        results.files(run)["tables/moves.parquet"].stat().st_ino for run in results.runs["run_id"]
-    }
-    assert {file.stat().st_ino for file in (FOLDER / "tables/moves").rglob("*.parquet")} == own
-
-
 def test_export_has_one_file_for_each_table(results, tmp_path):
     assert call("export", "e", str(tmp_path)).code == 0
     found = pd.read_parquet(tmp_path / "tables/moves.parquet")

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.models.external.model import seed_of
-from quorumlab.sim_core.models.external.worker.calling.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.commands.inline import OutcomeListener, call, heads
 from tests.support.commands.projects import command, first_run, run, write

@@ -192,8 +192,8 @@ def test_changed_points_are_replaced_and_others_stay(folder: Path) -> None:
 def test_verdicts_come_first_and_a_note_names_the_points_left_out(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in ("content", "runs"):
-        monkeypatch.setattr(f"quorumlab.tasks.mlflow_{module}.MAX_POINTS", 1)
+    for module in ("mlflow.content", "publish"):
+        monkeypatch.setattr(f"quorumlab.tasks.{module}.MAX_POINTS", 1)
     done = call("run", "-m", *SMALL, "output.tables=true", f"workspace={folder}")
     before, _, after = done.out.partition("writing results")
     assert ("Compared with" in before, "Compared with" in after) == (True, False)

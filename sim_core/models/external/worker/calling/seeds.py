@@ -15,11 +15,11 @@ import sys
 from collections.abc import Collection
 from typing import Any
 
+from ..generators import GENERATORS, derived_seed, is_loaded, state_of
 from ..hooks import when_imported
 from ..messages import Request
 from ..protocol import Values, doubt
 from .arguments import Make, make_object, with_values
-from .generators import GENERATORS, derived_seed, is_loaded, state_of
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""

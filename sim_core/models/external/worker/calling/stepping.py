@@ -14,6 +14,7 @@ from ..messages import Request
 from ..protocol import NeedsWrapper, Values, doubt
 from ..reading.agent_tables import Block, Members, final_agents, tables_of
 from ..reading.attributes import (
+    FROM_ATTRIBUTES,
     agents_in_arrays,
     all_attributes,
     attributes_as_tables,
@@ -27,11 +28,6 @@ from ..reading.kept_tables import Table
 from ..reading.recorders import recorded, recorded_tables, recorder_of
 from ..reading.report import Report, summarise
 
-FROM_ATTRIBUTES = doubt(
-    "from-attributes",
-    "The model reports no metrics, so its numeric attributes are used",
-    advice="Choose among them with collect.attributes=[NAME,...].",
-)
 ONLY_AGENTS = doubt(
     "only-agents",
     "The only metric is the number of agents",

@@ -22,9 +22,9 @@ from functools import partial
 from typing import IO, Any
 
 from .. import opened
-from ..calling.generators import generator_states, set_generator_states, state_of
 from ..calling.loading import own_modules
 from ..calling.stepping import Driver
+from ..generators import generator_states, set_generator_states, state_of
 from ..hooks import counters_of_mesa
 from ..messages import Request, Response
 from ..protocol import Unusable, Values, doubt

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from ..protocol import Unusable, Values
+from ..protocol import Unusable, Values, doubt
 from .agent_tables import Block, Members
 from .collections_log import Reader
 from .collectors import undisturbed
@@ -16,6 +16,11 @@ from .report import Report, attribute_of, dimensions_of, listed, number_of, summ
 
 BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "seed"}
 """Attributes that Mesa gives every model."""
+FROM_ATTRIBUTES = doubt(
+    "from-attributes",
+    "The model reports no metrics, so its numeric attributes are used",
+    advice="Choose among them with collect.attributes=[NAME,...].",
+)
 
 
 def named_attributes(

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ..calling.generators import state_of
+from ..generators import state_of
 from ..protocol import Values, doubt
 from .collections_log import NOTES, notes_of
 from .report import Report, attribute_of, summarise

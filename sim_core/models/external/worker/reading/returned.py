@@ -7,11 +7,10 @@ import itertools
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from ..calling.stepping import FROM_ATTRIBUTES
 from ..hooks import is_from
 from ..protocol import NeedsWrapper, Unusable, Values, doubt
 from .agent_tables import Block, Members, tables_of
-from .attributes import all_attributes, named_attributes
+from .attributes import FROM_ATTRIBUTES, all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
 from .kept_tables import Table, keep, tables_in

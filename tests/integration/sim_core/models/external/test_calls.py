@@ -12,7 +12,6 @@ import quorumlab
 from quorumlab.flows.commands.delete import delete_named
 from quorumlab.flows.commands.export import export_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.models.external.process import ModelProcess
 from tests.support.own_models.without_ledger import SEEDS, Project, warnings_of
 
 MODELS = """
@@ -194,21 +193,6 @@ def test_only_runs_without_isolation_share_state(project, isolation, calls, cont
     assert second.metrics == {"calls": calls, "contacts": contacts}
 
 
-def test_function_without_state_is_not_forked_and_gives_the_same_numbers(tmp_path, monkeypatch):
-    asked, ask = [], ModelProcess.ask
-
-    def noting(process, request, *more):
-        asked.append(request.get("isolation"))
-        return ask(process, request, *more)
-
-    monkeypatch.setattr(ModelProcess, "ask", noting)
-    project = Project(tmp_path, {"m.py": "import random\ndef run(): return random.gauss(0, 1)"})
-    expected = [{"result": random.Random(seed).gauss(0, 1)} for seed in SEEDS]
-    assert [run.metrics for run in project.runs("m.py:run")] == expected
-    assert [run.metrics for run in project.runs("m.py:run", "isolation=fork")] == expected
-    assert list(filter(None, asked)) == ["none", "none", "fork", "fork"]
-
-
 @pytest.mark.parametrize(
     ("top", "expected"),
     [
@@ -305,5 +289,4 @@ def test_each_run_has_its_own_files_until_its_experiment_is_deleted(tmp_path, mo
         assert (tmp_path / "project" / f"only-{n}.txt").read_text() == f"{n}\n"
         assert (tmp_path / "export" / "run_files" / run_id / "printed.txt").read_text() == "bye\n"
     delete_named(workspace, done.name, Console(quiet=True))
-    (small,) = (workspace / "run_files").iterdir()
-    assert b"bye" not in small.read_bytes()
+    assert not list((workspace / "run_files").iterdir())

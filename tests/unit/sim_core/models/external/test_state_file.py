@@ -9,7 +9,7 @@ import tracemalloc
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.models.external.worker.calling import program_lines
+from quorumlab.sim_core.models.external.worker import program_lines
 from quorumlab.sim_core.models.external.worker.checkpoints import pickling, state_file
 from quorumlab.sim_core.models.external.worker.checkpoints.obstacles import Obstacle
 from quorumlab.sim_core.models.external.worker.protocol import Unusable

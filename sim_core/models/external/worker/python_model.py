@@ -11,26 +11,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NoReturn
 
-from .. import forking
-from ..checkpoints.snapshots import run_steps
-from ..checkpoints.spatial_index import watch_indexes
-from ..gathering import gathered
-from ..hooks import counters_of_mesa
-from ..libraries import library_versions, may_use_numpy
-from ..messages import Description, Request, Response
-from ..protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
-from ..reading.attributes import along_with_reporters
-from ..reading.collections_log import watch_collectors
-from ..reading.kept_tables import keep
-from ..reading.report import Report
-from ..reading.returned import metrics_of, unpacked
-from ..reading.text import ResultFile, read_printed
-from ..trials.own_way import run_own_way
-from ..trials.trial import sample_tables, try_out
-from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
-from .arguments import describe, parameters_of
-from .facts import facts_of
-from .loading import (
+from . import forking
+from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
+from .calling.arguments import describe, parameters_of
+from .calling.facts import facts_of
+from .calling.loading import (
     ImportedTwice,
     ImportWatch,
     find,
@@ -42,10 +27,25 @@ from .loading import (
     own_modules,
     parts_of,
 )
-from .seeds import Seeds, with_seeds
-from .source import names_used_as_seeds, syntax_trees, words_in
-from .stepping import Driver
-from .wrappers import wrapper_advice
+from .calling.seeds import Seeds, with_seeds
+from .calling.source import names_used_as_seeds, syntax_trees, words_in
+from .calling.stepping import Driver
+from .calling.wrappers import wrapper_advice
+from .checkpoints.snapshots import run_steps
+from .checkpoints.spatial_index import watch_indexes
+from .gathering import gathered
+from .hooks import counters_of_mesa
+from .libraries import library_versions, may_use_numpy
+from .messages import Description, Request, Response
+from .protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
+from .reading.attributes import along_with_reporters
+from .reading.collections_log import watch_collectors
+from .reading.kept_tables import keep
+from .reading.report import Report
+from .reading.returned import metrics_of, unpacked
+from .reading.text import ResultFile, read_printed
+from .trials.own_way import run_own_way
+from .trials.trial import sample_tables, try_out
 
 EXIT_CODE = ("main", {"result": 0})
 """A function and its metrics, if it probably returns only that it has succeeded."""
@@ -238,7 +238,7 @@ class PythonModel:
 
     def _spell(self, adapter: Function, request: Request) -> Values:
         """Return what a plain script needs to import the model and to call it."""
-        from .spelling import Code, Speller
+        from .calling.spelling import Code, Speller
 
         factories = [adapter.factory, *([adapter.function] if isinstance(adapter, Method) else [])]
         speller = Speller(sys.modules[self.module_name], factories, request["taken"])

@@ -9,16 +9,16 @@ import string
 from collections.abc import Iterator
 from typing import IO, NamedTuple
 
-from ..checkpoints.obstacles import Obstacle
-from ..checkpoints.state_file import (
+from .checkpoints.obstacles import Obstacle
+from .checkpoints.state_file import (
     MAX_SMALL_BYTES,
     PIECE_BYTES,
     StateWriter,
     discard,
     open_unnoticed,
 )
-from ..messages import Request
-from ..protocol import MAX_LINE_BYTES, Unusable
+from .messages import Request
+from .protocol import MAX_LINE_BYTES, Unusable
 
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
 CHECKPOINT = re.compile(rb'"checkpoint"\s*:\s*"')

@@ -14,18 +14,18 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from .. import forking
-from ..ending import flush_files
-from ..libraries import library_versions, may_use_numpy
-from ..messages import Description, Request, Response
-from ..protocol import PRINTED, Unusable, Values, doubt, is_own_file
-from ..reading.attributes import named_attributes
-from ..reading.report import Report, number_of
-from ..reading.text import ResultFile, read_printed
-from .constants import find_constants
-from .loading import forget, is_own_module
-from .notebooks import python_of
-from .seeds import Seeds
+from . import forking
+from .calling.constants import find_constants
+from .calling.loading import forget, is_own_module
+from .calling.notebooks import python_of
+from .calling.seeds import Seeds
+from .ending import flush_files
+from .libraries import library_versions, may_use_numpy
+from .messages import Description, Request, Response
+from .protocol import PRINTED, Unusable, Values, doubt, is_own_file
+from .reading.attributes import named_attributes
+from .reading.report import Report, number_of
+from .reading.text import ResultFile, read_printed
 
 FROM_VARIABLES = doubt(
     "from-variables",

@@ -18,18 +18,18 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
-from .. import opened as files
-from ..checkpoints.state_file import discard, handed_over
-from ..gathering import gathered
-from ..libraries import copy, library_versions
-from ..messages import Description, Request, Response
-from ..protocol import MAX_LINE_BYTES, Unusable, Values, doubt
-from ..reading.report import Report
-from ..reading.text import MAX_BYTES, ResultFile, parse_printed
-from .arguments import EMPTY, converted
+from . import opened as files
+from .calling.arguments import EMPTY, converted
+from .calling.requirements import indirect_versions
+from .calling.seeds import with_seeds
+from .checkpoints.state_file import discard, handed_over
+from .gathering import gathered
+from .libraries import copy, library_versions
+from .messages import Description, Request, Response
 from .program_lines import Line, read_line, request_line
-from .requirements import indirect_versions
-from .seeds import with_seeds
+from .protocol import MAX_LINE_BYTES, Unusable, Values, doubt
+from .reading.report import Report
+from .reading.text import MAX_BYTES, ResultFile, parse_printed
 
 if TYPE_CHECKING:
     from io import BufferedReader
