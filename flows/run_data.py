@@ -85,7 +85,7 @@ class RunData:
         """
         run = self._run(run_id)
         files = RunFiles(self.folder.parents[1])
-        return files.in_state(run.state, run_id, run.horizon, run.attempt)
+        return files.in_state(run.state, run_id, run.horizon, run.attempt, run.error)
 
     def _run(self, run_id: str) -> RunRecord:
         runs = {record.run_id: record for record in self._results.records}

@@ -51,7 +51,9 @@ def show_logs(folder: Path, start: str, console: Console) -> None:
     experiment, row = max(uses, key=interest)
     executing = _executing(live, experiment, row) if interest((experiment, row))[0] else None
     stack = _stack(live, experiment, row, console) if executing else ""
-    files = RunFiles(workspace.folder).in_state(row.state, row.run_key, row.horizon, row.attempt)
+    files = RunFiles(workspace.folder).in_state(
+        row.state, row.run_key, row.horizon, row.attempt, row.error
+    )
     printed = live.output(row.run_key) if executing else _content(files.get(PRINTED))
     state: str = row.state
     if executing:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 import altair as alt
@@ -113,8 +114,9 @@ def intervals(
     notes += [f"{len(labels)} of {len(every)} points, from the lowest to the highest"] * (
         len(labels) < len(every)
     )
+    columns = math.ceil(len(metrics) / math.ceil(len(metrics) / 5))
     chart: alt.FacetChart = (
-        panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=5)
+        panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=columns)
         .resolve_scale(x="independent")
         .properties(
             title=alt.Title(

@@ -166,6 +166,17 @@ class Claims(Database):
         """
         self._end(claim, State.FAILED, error)
 
+    def errors_of_others(self, claim: Claim) -> set[str]:
+        """Return the errors with which a claimed attempt has failed in other experiments."""
+        errors = select(LINKS.run_error).where(
+            LINKS.run == claim.run,
+            LINKS.horizon == claim.horizon,
+            LINKS.experiment != claim.experiment,
+            LINKS.run_state == State.FAILED,
+        )
+        with self.reading() as connection:
+            return set(connection.execute(errors).scalars())
+
     def release_claim(self, claim: Claim) -> None:
         """Give up a run that is not over; this does not count as a failed try.
 

@@ -7,7 +7,8 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping
+import zlib
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from itertools import count
@@ -68,9 +69,16 @@ class RunFiles:
         """Return the folder of a result."""
         return self.folder / f"{attempt_name(run_key, attempt)}-{horizon}"
 
-    def of_failure(self, run_key: str, horizon: int, attempt: int = 1) -> Path:
-        """Return the folder of a run's last failure."""
-        return self.folder / f"{self.of(run_key, horizon, attempt).name}{FAILED}"
+    def of_failure(
+        self, run_key: str, horizon: int, attempt: int = 1, error: str | None = None
+    ) -> Path:
+        """Return the folder of a run's failure. With `error`, that of a further one in another experiment."""
+        own = "" if error is None else f".{zlib.crc32(error.encode(errors='replace')):08x}"
+        return self.folder / f"{self.of(run_key, horizon, attempt).name}{own}{FAILED}"
+
+    def _failure_with(self, run_key: str, horizon: int, attempt: int, error: str | None) -> Path:
+        own = self.of_failure(run_key, horizon, attempt, error)
+        return own if own.exists() else self.of_failure(run_key, horizon, attempt)
 
     def receive(self, part: FilePart, sender: Sender) -> None:
         """Store a part of a large file until `keep` is called for the same sender.
@@ -140,14 +148,26 @@ class RunFiles:
         return folder
 
     def keep_failure(
-        self, run_key: str, horizon: int, attempt: int, files: Mapping[str, bytes]
+        self,
+        run_key: str,
+        horizon: int,
+        attempt: int,
+        files: Mapping[str, bytes],
+        error: str | None = None,
+        of_others: Collection[str] = (),
     ) -> None:
         """Store the files of a failed run, in place of those of its last failure.
+
+        `of_others` are its errors in other experiments, whose files stay.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
         """
-        folder = self.of_failure(run_key, horizon, attempt)
+        folder = self._failure_with(run_key, horizon, attempt, error)
+        if error in of_others and folder.exists():
+            return
+        if of_others:
+            folder = self.of_failure(run_key, horizon, attempt, error)
         _expect_inside(files)
         try:
             _make_room(folder, {n: hashlib.sha256(each).hexdigest() for n, each in files.items()})
@@ -182,12 +202,14 @@ class RunFiles:
             file.name: folder / file.name if file.name in packed else file.path for file in files
         }
 
-    def in_state(self, state: str, run_key: str, horizon: int, attempt: int) -> dict[str, Path]:
+    def in_state(
+        self, state: str, run_key: str, horizon: int, attempt: int, error: str | None = None
+    ) -> dict[str, Path]:
         """Return the files of a run's result or of its failure, or its output so far."""
         if state in WITH_RESULT:
             return self.paths(run_key, horizon, attempt)
         if state == State.FAILED:
-            return _recorded_files(self.of_failure(run_key, horizon, attempt))
+            return _recorded_files(self._failure_with(run_key, horizon, attempt, error))
         output = ActivityFiles(self.folder.parent).output_file(run_key)
         return {PRINTED: output} if output.exists() else {}
 
@@ -199,7 +221,7 @@ class RunFiles:
         """Return the folders of attempts, given by run key and number, at all horizons."""
         names = {attempt_name(*each) for each in attempts}
         found = (
-            re.fullmatch(rf"(.*)-(0|[1-9][0-9]*)(\{FAILED})?", each.name)
+            re.fullmatch(rf"(.*)-(0|[1-9][0-9]*)((\.[0-9a-f]{{8}})?\{FAILED})?", each.name)
             for each in self.folder.glob("*-*")
         )
         folders = (self.folder / match[0] for match in found if match and match[1] in names)

@@ -48,7 +48,10 @@ class UnfinishedRuns:
         files[FAILURE] = f"{where}\n{error.message}\n".encode(errors="replace")
         with self._writing():
             stored = RunFiles(self._session.workspace.folder)
-            stored.keep_failure(claim.run_key, claim.horizon, claim.attempt, files)
+            of_others = self._session.ledger.errors_of_others(claim)
+            stored.keep_failure(
+                claim.run_key, claim.horizon, claim.attempt, files, error.message, of_others
+            )
             self.forget(claim.run_key)
 
     def forget(self, run_key: str) -> None:
