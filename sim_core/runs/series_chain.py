@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from itertools import pairwise, repeat
+from itertools import chain, pairwise, repeat
 from struct import Struct
 from typing import Any, NamedTuple
 
@@ -57,14 +57,9 @@ def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -
     """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
     digest, kind = Hashing.of(model).digest, STEP_METRIC.name
     if last - first == 1:
-        fields = sorted(
-            (step, name, value)
-            for at, name, values in spans
-            for step, value in enumerate(values, at)
-        )
-        pack = _packer(1).pack
-        records = [pack(step, hashed_name(name), value) for step, name, value in fields]
-        yield digest(kind, len(records), b"".join(records))
+        parts = _records(spans, 0, max((span.end for span in spans), default=0))
+        records = b"".join(chain.from_iterable(steps for n, steps in parts if n))
+        yield digest(kind, sum(len(span.values) for span in spans), records)
         return
     for n_records, steps in _records(spans, first, last):
         yield from map(digest, repeat(kind), repeat(n_records), steps)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import pickle  # noqa: TID251 # nosec B403 - only for our own child process
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from multiprocessing.reduction import ForkingPickler
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
@@ -84,7 +84,7 @@ class Messenger(ChildProcess):
                 self.connection.send_bytes(content)
 
         self._handing_over = threading.Thread(
-            target=hand_over, args=[bytes(ForkingPickler.dumps(job))], daemon=True
+            target=hand_over, args=[pickle.dumps(job)], daemon=True
         )
         self._handing_over.start()
 

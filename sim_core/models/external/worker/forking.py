@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import stat
 import sys
 import warnings
@@ -12,6 +13,7 @@ from pathlib import Path
 
 from .opened import unnoticed
 
+TEST_SECONDS = 60
 HARMLESS_THREADS = ("jemalloc_bg_thd",)
 """PyArrow's allocator returns memory in the background, and works without that."""
 
@@ -56,6 +58,18 @@ def obstacle_to_fork(sockets_before: set[str]) -> str | None:
                 os._exit(0)
         os.waitpid(child, 0)
     return "its import starts threads" if _n_threads() > 1 else None
+
+
+def holds_in_fork(test: Callable[[], bool]) -> bool:
+    """Return whether a test passes in a fork. One that raises, crashes or hangs does not."""
+    if (child := os.fork()) == 0:
+        try:
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)
+            signal.alarm(TEST_SECONDS)
+            os._exit(not test())
+        finally:
+            os._exit(1)
+    return os.waitpid(child, 0)[1] == 0
 
 
 def _has_gpu_library() -> bool:

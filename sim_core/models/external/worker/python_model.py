@@ -88,7 +88,7 @@ class PythonModel:
         with ImportWatch() as watch:
             self.module = self._load()
         own, used = own_modules(self.module_name), self.seeds.used()
-        is_shared = not (used or watch.makers & own.keys() or watch.has_open_files())
+        has_state = bool(watch.makers & own.keys()) or watch.has_open_files()
         factory, method = named_in(self.module, self.name)
         try:
             facts = facts_of(factory, method, self.name)
@@ -97,6 +97,9 @@ class PythonModel:
         if facts["signatures"].get("step", {}).get("of_step"):
             facts["step_advice"] = self._wrapper(SAME_IN_EVERY_STEP)
         obstacle = forking.obstacle_to_fork(sockets)
+        if used and not (has_state or obstacle) and forking.holds_in_fork(self._draws_nothing):
+            used = {}
+        is_shared = not (used or has_state)
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
         trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
         app = facts["signatures"][""] if facts["form"] == "hydra" else None
@@ -111,6 +114,15 @@ class PythonModel:
             "libraries": library_versions(),
             "may_use_numpy": may_use_numpy(),
         }
+
+    def _draws_nothing(self) -> bool:
+        """Import the model's own code again, and return whether only a library has drawn before."""
+        self.seeds.after_import({})
+        os.chdir(self.folder)
+        for name in own_modules(self.module_name):
+            forget(name)
+        self._load()
+        return not self.seeds.used()
 
     def expect(self, request: Request) -> None:
         """Do what would cost more in the request's fork."""
