@@ -13,6 +13,7 @@ from io import StringIO
 import httpx
 from prefect import get_run_logger
 from prefect.artifacts import create_markdown_artifact
+from prefect.runtime import flow_run
 from rich.console import Console
 
 from quorumlab.flows.commands.run import check_before_start
@@ -20,9 +21,11 @@ from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
 from quorumlab.flows.flow_run import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
-from quorumlab.flows.services.mlflow_pages import mlflow_links
+from quorumlab.flows.services.mlflow_pages import live_link, mlflow_links
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import named_apart
@@ -63,7 +66,7 @@ def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
     config = named_apart(config, points)
     plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
-    listener = OutcomeListener()
+    listener = _FormListener()
     token = LISTENER.set(listener)
     try:
         call_flow(config, points)
@@ -86,6 +89,25 @@ class OutcomeListener(ProgressListener):
         """Store the outcome."""
         del session
         self.outcome = outcome
+
+
+class _FormListener(OutcomeListener):
+    """Also tells the flow run of the form, whose page the user sees first."""
+
+    def __init__(self) -> None:
+        self._log, self._name = get_run_logger(), flow_run.name
+
+    def registered(self, session: Session) -> None:
+        note_flow_run(session.ledger, self._name, session.experiment())
+        if link := live_link(session):
+            self._log.info("MLflow: %s", link)
+
+    def failed(self, text: str) -> None:
+        self._log.error("%s", text)
+
+    def changed(self, found: Findings, session: Session) -> None:
+        del session
+        self._log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
 
 
 def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:

@@ -19,12 +19,14 @@ from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.tasks.compare import compare_points
+from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.history.earlier_results import compare_with_old
+from quorumlab.tasks.history.earlier_results import compare_with_old, predecessor
 from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.start_over import rename_if_outdated
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.mlflow.messenger import ending_left_runs
+from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import publish, publish_ahead
@@ -64,8 +66,10 @@ def run_experiment(
         ending_left_runs(session.workspace.folder, session.note),
     ):
         if kept is not None:
-            session.warn(str(kept))
+            (session.note if kept.is_expected else session.warn)(str(kept))
+        before = predecessor(session)
         plan = stages.run(register, session, plan)
+        session.listener.registered(session)
         restore_lost_tables(session)
         with LiveUpdates(session) as live, _running(session, plan):
             with session.telemetry.sampling(), live.sending() as watched:
@@ -73,15 +77,20 @@ def run_experiment(
             if has_lost_results(session.ledger, plan.name):
                 live.kill()
                 _give_up_extension(session, stages, effort)
-            outcome = _report(session, stages, effort, live)
+            outcome = _report(session, stages, effort, live, before)
             if outcome.publication is not None:
                 live.forget_runs()
-        if kept is not None and config.experiment.keep_old:
-            compare_with_old(session, outcome, kept.name)
         if outcome.state != State.FINISHED:
-            advice = way_back(session.ledger, session.experiment())
-            raise RunFailed(f"{_why_unfinished(outcome)}\n{advice}".rstrip())
+            advice = _to_debug(session, outcome), way_back(session.ledger, session.experiment())
+            raise RunFailed("\n".join(filter(None, [_why_unfinished(outcome), *advice])))
     return outcome
+
+
+def _to_debug(session: Session, outcome: Outcome) -> str:
+    first = next((r for r in outcome.results.records if r.state == State.FAILED), None)
+    if first is None or not can_debug(session.config):
+        return ""
+    return f"To debug it: {debug_command(first.run_id, session.workspace.folder)}"
 
 
 def _give_up_extension(
@@ -99,10 +108,13 @@ def _report(
     stages: Orchestrator,
     effort: SimulationEffort | None = None,
     live: LiveUpdates | None = None,
+    before: str | None = None,
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
     compared = stages.run(compare_points, session, results)
+    if before is not None:
+        compare_with_old(session, compared, before)
     session.listener.compared(compared)
     if publisher := live.publisher if live else None:
         publish_ahead(session, compared, publisher)
@@ -154,8 +166,8 @@ def _running(session: Session, plan: Plan) -> Iterator[None]:
 def _announce(session: Session, outcome: Outcome) -> None:
     """Log how an experiment has ended, and tell its listener."""
     if (utilisation := outcome.effort.utilisation) is not None:
-        session.log.info("%s", utilisation)
-    session.log.info("queue ledger: %s", outcome.effort.queue)
+        (LOG if utilisation.advice == LITTLE else session.log).info("%s", utilisation)
+    LOG.info("queue ledger: %s", outcome.effort.queue)
     level = logging.INFO if outcome.state == State.FINISHED else logging.ERROR
     counts = ", ".join(f"{n} {state}" for state, n in outcome.counts.items())
     LOG.log(level, "experiment %s: %s runs", outcome.state, counts)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
@@ -132,6 +133,8 @@ def run_in_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: b
     """Run an experiment as the work of the current flow run."""
     prepare_environment(config.workspace)
     mark_flow_run(open_workspace(config.workspace).folder)
+    for name in ("prefect.flow_runs", "prefect.task_runs"):
+        logging.getLogger(name).addFilter(prefect_tasks.is_worth_reading)
     outcome = OUTCOME.get(FlowOutcome())
     outcome.has_begun = True
     try:

@@ -13,6 +13,7 @@ from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
 from quorumlab.sim_core.methods.history import History
@@ -34,6 +35,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
     import pandas as pd
 
     with opened(chosen_workspace(workspace)) as (place, ledger):
+        name = experiment_called(ledger, name)
         experiment = find_experiment(ledger, name)
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)

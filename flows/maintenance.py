@@ -19,6 +19,7 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 
 CANARY = (
+    "model=network",
     "experiment.replicates=1",
     "simulation.nodes=20",
     "simulation.steps=30",

@@ -23,6 +23,8 @@ from quorumlab.flows.config.registered import (
 from quorumlab.flows.deployed import run_from_form
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Seeds, Word
+from quorumlab.sim_core.errors import as_sentence
+from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import expect_known
 
 RESERVED = {
@@ -88,7 +90,9 @@ def _fields(model: Registration) -> dict[str, FormField]:
         name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
         while name in RESERVED or name in fields or not name.isidentifier():
             name = f"parameter_{name}"
-        fields[name] = _parameter_field(model, key, default, "" if name == key else f"Sets {key}.")
+        own = model.descriptions.get(key, "")
+        text = f"{own and as_sentence(for_markdown(own))} {f'Sets {key}.' * (name != key)}".strip()
+        fields[name] = _parameter_field(model, key, default, text)
     section, steps = model.config.experiment, model.config.simulation.steps
     general = [
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
@@ -149,7 +153,7 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
     if choices or (isinstance(default, str) and (is_code or not is_word(default))):
         one = literal[tuple(each for each in (default, *choices) if each is not None)]
         if {*choices} <= {default}:
-            text = f"To offer other values, list them under choices.{key} in the model's file."
+            text = f"{text} To offer other values, list them under choices.{key} in the model's file.".strip()
             return FormField(f"parameters.{key}", one, default, text)
     else:
         kind = type(default).__name__

@@ -32,6 +32,7 @@ from quorumlab.tasks.history.nights import (
     judge_night,
     name_for_tonight,
     publish_night,
+    read_night,
     write_night,
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
@@ -52,7 +53,7 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
     alerts = Alerts(study, get_run_logger().warning)
     try:
         with heartbeats():
-            night = _run_night(study, accept=accept)
+            night = _run_night(study, alerts, accept=accept)
     except Exception as error:
         issue = Issue(
             "study",
@@ -65,13 +66,11 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
     if night is not None and night.slower:
         advice = f"Its benchmark and its profile are in experiments/{night.name}/{SPEED_FOLDER}"
         alerts.report([Issue("slowdown", "high", night.headline, advice)], time.time())
-    if night is not None and night.status == Status.WORSE:
-        alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
-        if fail_on_worse:
-            raise RunFailed(f"{night.headline} {night.advice}")
+    if night is not None and night.status == Status.WORSE and fail_on_worse:
+        raise RunFailed(f"{night.headline} {night.advice}")
 
 
-def _run_night(study: str, *, accept: bool) -> Night | None:
+def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     """Return the verdict; None for a search or a calibration, whose runs follow from results."""
 
     def compose(more: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
@@ -85,11 +84,23 @@ def _run_night(study: str, *, accept: bool) -> Night | None:
     run_composed(config, points)
     with opened(config.workspace) as (workspace, ledger):
         night = judge_night(workspace, ledger, study, config)
-    night = with_speed(night, config, points, compose, partial(get_run_logger().info, "%s"))
-    with opened(config.workspace) as (workspace, ledger):
-        write_night(workspace, night)
         if accept:
             night = accept_night(workspace, ledger, night.name)
+    _announce(night, config)
+    if night.status == Status.WORSE:
+        alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
+    timed = with_speed(night, config, points, compose, partial(get_run_logger().info, "%s"))
+    if timed != night:
+        workspace = Workspace(config.workspace)
+        now = read_night(workspace, night.name) or night  # it may have been accepted meanwhile
+        timed = timed.model_copy(update={"status": now.status, "decided_at": now.decided_at})
+        write_night(workspace, timed)
+        _announce(timed, config)
+    return timed
+
+
+def _announce(night: Night, config: ExperimentConfig) -> None:
+    with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
         create_markdown_artifact(
             night.to_markdown(), key="regression", description=f"{night.name}: {night.status}"
@@ -98,7 +109,6 @@ def _run_night(study: str, *, accept: bool) -> Night | None:
             publish_night(ledger, night)
         except ServiceUnavailable as error:
             get_run_logger().warning("%s", str(error))
-    return night
 
 
 def _dated(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:

@@ -15,13 +15,14 @@ from pydantic import Field
 from pydantic_core import CoreSchema, core_schema
 from rich.console import Console
 
-from quorumlab.flows.commands.compare import compare_experiments
+from quorumlab.flows.commands.compare_stored import compare_stored
 from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.registered import WORD, registration
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 
 
@@ -163,6 +164,7 @@ def sweep(
 def compare(
     experiments: Annotated[list[Name], Field(min_length=1, max_length=10)],
     baseline: Annotated[str, Field(max_length=200)] | None = None,
+    against: NameOrEmpty | None = None,
 ) -> None:
     """Compare points of one or more experiments with a baseline: verdicts, and a page with plots.
 
@@ -170,14 +172,22 @@ def compare(
         experiments: Up to ten experiment names.
         baseline: Point to compare with (EXPERIMENT/POINT for several experiments). By default the
             configured baseline, or the first point.
+        against: An earlier experiment. Each point is then compared with the same point of that one.
     """
 
     def work(console: Console) -> None:
         with opened(workspace_folder()) as (workspace, ledger):
-            page = workspace.experiment(experiments[0]) / "comparison.html"
+            page = (
+                workspace.experiment(experiment_called(ledger, experiments[0])) / "comparison.html"
+            )
             with ResultFolder(page.parent).recording():
-                report, _ = compare_experiments(
-                    ledger, experiments, console, baseline=baseline or None, html_file=page
+                report, _ = compare_stored(
+                    ledger,
+                    experiments,
+                    console,
+                    against=against or None,
+                    baseline=baseline or None,
+                    html_file=page,
                 )
         description = f"{', '.join(experiments)}: points compared with {report.baseline}"
         create_table_artifact(verdict_rows(report), key="verdicts", description=description)

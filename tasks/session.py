@@ -13,6 +13,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
@@ -35,6 +36,9 @@ class ProgressListener:
     def stage(self, text: str) -> None:
         """A stage begins."""
 
+    def registered(self, session: Session) -> None:
+        """The experiment is in the ledger."""
+
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
         """The runs are known, and how many steps of each need not be simulated again."""
 
@@ -46,6 +50,9 @@ class ProgressListener:
 
     def ended(self, run_key: str, error: str | None) -> None:
         """A run has ended."""
+
+    def failed(self, text: str) -> None:
+        """A run has failed in a new way. The text has its point and the model's line."""
 
     def reused(self, run_key: str) -> None:
         """Another command has finished a run."""
@@ -59,6 +66,9 @@ class ProgressListener:
 
     def warn(self, text: str) -> None:
         """Something went wrong, and the experiment continues."""
+
+    def changed(self, found: Findings, session: Session) -> None:
+        """The results are compared with those from before an edit. `compared` follows."""
 
     def compared(self, outcome: Outcome) -> None:
         """The results are validated and compared. Charts and MLflow are still to come."""

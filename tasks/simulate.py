@@ -30,6 +30,7 @@ from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -158,7 +159,7 @@ class _Dispatcher:
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
-        self._queue = QueueCounts()
+        self._queue, self._failures = QueueCounts(), Failures(session)
         self._shown_at, self._has_later_rounds = time.monotonic(), False
         self._has_unseen_metrics = any(
             named_metrics(session.config.model_dump(mode="json")).values()
@@ -191,6 +192,7 @@ class _Dispatcher:
                 waiting.pace,
                 Workload(specs),
                 self._isolation,
+                self._failures,
             )
             total = sum(spec.steps for spec in specs) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
@@ -237,7 +239,7 @@ class _Dispatcher:
                 with contextlib.suppress(queue.Empty):
                     future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
                     del running[future]
-                    done = future.result()
+                    done = _result_of(future)
                     self._executions |= done
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
@@ -285,6 +287,13 @@ class _Dispatcher:
             adjustments=tuple(self._adjustments),
             queue=self._queue,
         )
+
+
+def _result_of(batch: Any) -> dict[str, Execution]:
+    try:
+        return dict(batch.result())
+    except BatchHasFailures as failure:  # they are in the ledger, and the others go on
+        return failure.done
 
 
 def _n_workers(in_flight: int) -> int:

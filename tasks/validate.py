@@ -13,7 +13,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.run_row import DESCRIBED, State
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites
@@ -37,7 +37,9 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
         session.warn(text)
     reasons: dict[str, str] = {}
     for failure in report.failed:
-        rule, detail = failure.expectation, failure.detail
+        rule, detail = report.title(failure.expectation), failure.detail
+        if rule != failure.expectation:
+            rule = f'{DESCRIBED}"{" ".join(rule.split())}" is not met'
         session.log.error("%s", RunInvalid(run=failure.run_id[:12], rule=rule, detail=detail))
         reasons.setdefault(failure.run_id, f"{rule}: {detail}")
     session.log.info("validation: %s", tally(report.rules))

@@ -1,6 +1,7 @@
 # @package _global_
 # How many colluding nodes does each rule survive? docs/explanation/studies.md has the results.
 defaults:
+  - override /model: network
   - override /adversary: colluder
 
 experiment:

@@ -1,6 +1,7 @@
 # @package _global_
 # How large must a voting committee be? docs/explanation/studies.md has the results.
 defaults:
+  - override /model: network
   - override /adversary: colluder
 
 experiment:

@@ -1,5 +1,8 @@
 # @package _global_
 # What does it cost to do without a shared ledger? docs/explanation/studies.md has the results.
+defaults:
+  - override /model: network
+
 experiment:
   replicates: 25
 

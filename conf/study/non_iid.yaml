@@ -1,5 +1,8 @@
 # @package _global_
 # How much does it hurt when nodes see different traffic? docs/explanation/studies.md has the results.
+defaults:
+  - override /model: network
+
 experiment:
   replicates: 40
 

@@ -1,6 +1,7 @@
 # @package _global_
 # How do the detectors perform on recorded traffic, and does sharing signatures help? docs/explanation/studies.md has the results.
 defaults:
+  - override /model: network
   - override /traffic: nsl_kdd
 
 experiment:

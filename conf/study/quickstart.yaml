@@ -1,6 +1,7 @@
 # @package _global_
 # Are five voters enough for fifty nodes when one node in five colludes?
 defaults:
+  - override /model: network
   - override /adversary: colluder
 
 experiment:

@@ -1,6 +1,7 @@
 # @package _global_
 # How does a quorum trade missed threats against false blocks? docs/explanation/studies.md has the results.
 defaults:
+  - override /model: network
   - override /adversary: colluder
   - override /consensus: supermajority
 

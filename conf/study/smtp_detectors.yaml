@@ -2,6 +2,7 @@
 # AUROC of every detector on the smtp set, fitted on half of its benign rows, learning off.
 # docs/reference/detectors.md compares the results with other libraries.
 defaults:
+  - override /model: network
   - override /traffic: smtp
   - override /dissemination: none
 

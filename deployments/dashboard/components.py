@@ -20,6 +20,7 @@ import streamlit as st
 from sqlalchemy.exc import DBAPIError
 
 from quorumlab.dashboard.queries import experiments, open_ledger, run_table
+from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
@@ -112,10 +113,18 @@ def links(folder: Path) -> tuple[str | None, str | None]:
     form = "deployments"
     if prefect:
         with suppress(httpx.HTTPError):  # it is still starting: link to the list
-            found = httpx.get(f"{prefect}/deployments/name/sweep/sweep", auth=login, timeout=2)
-            form = f"deployments/deployment/{found.raise_for_status().json()['id']}/run"
+            form = _form(prefect, login) or form
     pages = os.environ.get("PREFECT_UI_URL") or (prefect or "").removesuffix("/api")
     return f"{pages}/{form}" if pages else None, os.environ.get("MLFLOW_UI_URL") or mlflow
+
+
+def _form(api: str, login: Any) -> str | None:
+    """Return the page of the general form if it is registered, or else of the project's only model."""
+    with httpx.Client(base_url=api, auth=login, timeout=2) as http:
+        found = http.get("deployments/name/sweep/sweep")
+        if not found.is_success and len(models := registered_models()) == 1:
+            found = http.get(f"deployments/name/model/{models[0]}")
+    return f"deployments/deployment/{found.json()['id']}/run" if found.is_success else None
 
 
 def max_points() -> int:

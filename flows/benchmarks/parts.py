@@ -28,7 +28,9 @@ def simulate_replicates(replicates: int, nodes: int, flows: int, steps: int, per
 @cache
 def _jobs(replicates: int, nodes: int, flows: int, steps: int) -> list[Job]:
     size = {"nodes": nodes, "flows_per_node": flows, "steps": steps}
-    config, _ = compose_experiment([f"simulation.{key}={value}" for key, value in size.items()])
+    config, _ = compose_experiment(
+        ["model=network", *(f"simulation.{key}={value}" for key, value in size.items())]
+    )
     part = config.model_part()
     return [(RunSpec(f"{number:064x}", part, 1, number), None) for number in range(replicates)]
 

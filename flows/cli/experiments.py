@@ -16,6 +16,7 @@ from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.flows.config.search_path import CONF, groups, searching
+from quorumlab.sim_core.errors import UserError
 
 PASSED_TO_HYDRA = (
     "--hydra-help",
@@ -101,6 +102,9 @@ def run(
     config_name: ConfigNameOption = "config",
     config_path: ConfigPathOption = None,
     config_dir: ConfigDirOption = None,
+    watch: Annotated[
+        bool, Option("--watch", help="Stay, and run again whenever you save a file that it uses.")
+    ] = False,
 ) -> None:
     """Run an experiment, or a sweep with -m [bold]KEY=A,B[/].
 
@@ -119,6 +123,7 @@ def run(
         _show_configuration(overrides, config_name, multirun=multirun)
         return
     from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.config.own_models import warn_of_other_model
     from quorumlab.flows.services.prefect_server import drop_loaded_server, load_server
 
     def preview(values: Mapping[str, Any]) -> None:
@@ -127,10 +132,22 @@ def run(
         if values.get("program") and is_flow and not dry_run:
             load_server(Path(str(values.get("workspace"))))
 
+    def compose() -> Any:
+        config, points = compose_experiment(
+            overrides, config_name=config_name, multirun=multirun, preview=preview
+        )
+        warn_of_other_model(config, overrides)
+        return config, points
+
     context.call_on_close(drop_loaded_server)
-    config, points = compose_experiment(
-        overrides, config_name=config_name, multirun=multirun, preview=preview
-    )
+    if watch and dry_run:
+        raise UserError("--watch runs the experiment, and --dry-run does not. Leave one out")
+    if watch:
+        from quorumlab.flows.watch.loop import Watch
+
+        Watch(compose, Console(highlight=False)).run()
+        return
+    config, points = compose()
     if dry_run:
         from quorumlab.flows.commands.dry_run import show_dry_run
 
@@ -138,7 +155,7 @@ def run(
     else:
         from quorumlab.flows.commands.run import launch_experiment
 
-        launch_experiment(config, points)
+        launch_experiment(config, points, may_ask=True)
 
 
 def _overrides(
@@ -160,15 +177,17 @@ def _show_configuration(arguments: list[str], config_name: str, *, multirun: boo
 
     parser = argparse.ArgumentParser("quorumlab run", add_help=False, allow_abbrev=False)
     parser.add_argument("--cfg", "-c")
+    parser.add_argument("--package", "-p")
     parser.add_argument("--resolve", action="store_true")
     options, overrides = parser.parse_known_args(arguments)
     if options.cfg == "job" and not any(word.startswith("-") for word in overrides):
-        print(
-            OmegaConf.to_yaml(job_values(overrides, config_name=config_name, multirun=multirun)),
-            end="",
-        )
-    else:
-        hand_to_hydra(arguments, config_name)
+        values = OmegaConf.create(job_values(overrides, config_name=config_name, multirun=multirun))
+        part = OmegaConf.select(values, options.package) if options.package else values
+        if OmegaConf.is_config(part):
+            heading = f"# @package {options.package}\n" if options.package else ""
+            print(heading + OmegaConf.to_yaml(part), end="")
+            return
+    hand_to_hydra(arguments, config_name)
 
 
 @app.command(

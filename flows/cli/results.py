@@ -20,11 +20,11 @@ PANEL = "Results"
 @app.command(rich_help_panel=PANEL)
 def compare(
     experiments: Annotated[
-        list[str],
+        list[str] | None,
         Argument(
-            help="Experiment names, or a table: files (CSV, xlsx, JSON, Parquet), a folder, or mlflow:NAME."
+            help="Experiment names (default: the latest), or a table: files (CSV, xlsx, JSON, Parquet), a folder, or mlflow:NAME."
         ),
-    ],
+    ] = None,
     baseline: Annotated[
         str | None,
         Option(
@@ -108,6 +108,10 @@ def compare(
             help="Compare within each group of agents, or of another table's rows.",
         ),
     ] = None,
+    against: Annotated[
+        str | None,
+        Option(metavar="OLD", help="Compare each point with the same point of this experiment."),
+    ] = None,
 ) -> None:
     """Find the best point, and test which points differ from a baseline.
 
@@ -116,7 +120,6 @@ def compare(
 
     quorumlab compare results.csv --point policy --seed seed
     """
-    from quorumlab.flows.commands.compare import compare_experiments
     from quorumlab.sim_core.text.escaping import csv_text, for_json
     from quorumlab.tasks.read_table import MLFLOW, is_table
 
@@ -130,6 +133,8 @@ def compare(
         "percentiles": percentile or (),
         "tradeoff": _tradeoff(tradeoff) if tradeoff else None,
     }
+    experiments = experiments or []
+    no_file = f"there is no file {experiments[0]}" if experiments else "no file is named"
     if any(is_table(name, workspace) for name in experiments):
         from quorumlab.flows.commands.compare_table import compare_table
         from quorumlab.sim_core.analysis.tables.request import Request
@@ -137,6 +142,8 @@ def compare(
         are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
         if len(experiments) > 1 and not all(are_files):
             raise UserError("a table cannot be combined with experiments, only with other files")
+        if against:
+            raise UserError("--against needs an experiment. For a table, use --baseline POINT")
         if group:
             raise UserError("--group needs an experiment. For a table, add the column to --point")
         if bands:
@@ -152,17 +159,17 @@ def compare(
         )
     elif point or seed or run or step or columns or sheet:
         raise UserError(
-            f"there is no file {experiments[0]}. --point, --seed, --run, --step, --columns and --sheet are for tables"
+            f"{no_file}. --point, --seed, --run, --step, --columns and --sheet are for tables"
         )
     else:
-        expect_unix(f"there is no file {experiments[0]}, and comparing experiments")
+        expect_unix(f"{no_file}, and comparing experiments")
+        from quorumlab.flows.commands.compare_stored import compare_stored
         from quorumlab.sim_core.ledger.access import opened
 
         asked |= {"across_versions": across_versions, "bands": bands, "group": group}
+        asked |= {"against": against, "needs_rows": bool(json_file or csv_file)}
         with opened(workspace) as (_, ledger):
-            report, about = compare_experiments(
-                ledger, experiments, Console(highlight=False), **asked
-            )
+            report, about = compare_stored(ledger, experiments, Console(highlight=False), **asked)
     from quorumlab.sim_core.folders.workspace import write_whole  # not for --help: it is slow
 
     if json_file is not None:
@@ -322,8 +329,20 @@ def replay(
     script: Annotated[
         bool, Option("--script", help="Only print a script that repeats it without quorumlab.")
     ] = False,
+    pdb: Annotated[
+        bool,
+        Option(
+            "--pdb", help="Run today's code with its settings and seed, and debug where it fails."
+        ),
+    ] = False,
 ) -> None:
-    """Repeat one run to check or restore its stored results."""
+    """Repeat one run to check or restore its stored results, or to debug it."""
+    if pdb and script:
+        raise UserError("--pdb runs the model, and --script does not. Leave one out")
+    if pdb:
+        from quorumlab.flows.commands.replay_debug import debug_run
+
+        raise typer.Exit(0 if debug_run(workspace, run, Console(highlight=False)) else 1)
     if script:
         from quorumlab.flows.commands.replay_script import script_of_run
 

@@ -41,6 +41,7 @@ from quorumlab.sim_core.ledger.retention import (
 )
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
@@ -204,15 +205,24 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str],
 
 def _unused_versions(ledger: Ledger) -> list[Path]:
     """Return the stored files of projects that no experiment has, or may be about to register."""
+    return VersionStore(ledger.workspace).unused(versions_in_use(ledger), before=time.time() - HOUR)
+
+
+def versions_in_use(ledger: Ledger) -> set[str]:
+    """Return the versions of all experiments, also as they were before an extension."""
     present = ledger.experiments()
     earlier = filter(None, (earlier_experiment(ledger, each.name) for each in present))
+    return frozen_in([*present, *earlier])
+
+
+def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
+    """Return the versions of the user's project that some experiments run."""
     settings = [
         values
-        for experiment in (*present, *earlier)
+        for experiment in experiments
         for values in (experiment.config, *(point["settings"] for point in experiment.points))
     ]
-    used = {values["frozen"] for values in settings if values.get("frozen")}
-    return VersionStore(ledger.workspace).unused(used, before=time.time() - HOUR)
+    return {values["frozen"] for values in settings if values.get("frozen")}
 
 
 def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:

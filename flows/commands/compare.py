@@ -32,6 +32,8 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
     from quorumlab.tasks.report.origin import Origin
 
+OTHER_VERSION = "other-version"
+
 
 def compare_experiments(
     ledger: Ledger,
@@ -49,11 +51,12 @@ def compare_experiments(
     bands: bool | None = None,
     group: str | None = None,
     html_file: Path | None = None,
+    opening: str = "",
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison with a baseline, and return the report and its metadata.
 
     Points of several experiments are called EXPERIMENT/POINT. Baseline, metrics and smallest
-    effect default to the configuration of the first experiment.
+    effect default to the configuration of the first experiment. `opening` is printed first.
 
     Raises:
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
@@ -77,7 +80,7 @@ def compare_experiments(
     methods = {name: reading_method(config) for name, config in configs.items()}
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
-    metrics, of_tables = _with_tables(ledger, names, metrics, group)
+    metrics, of_tables = with_tables(ledger, names, metrics, group)
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     found = {name: collect_results(ledger, name, metrics=asked, units=units) for name in names}
     named = merged(results.meanings for results in found.values()).named
@@ -135,6 +138,8 @@ def compare_experiments(
     notes += [*_notes(records, report), *of_tables]
     doubts = run_doubts(records, is_exact=question.is_deterministic)
     page = replace(page, warnings=doubts, footnotes=notes)
+    if opening:
+        console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
     if html_file is not None:
         from quorumlab.sim_core.charts.gallery import render
@@ -182,12 +187,13 @@ def expect_one_version(
     if not across_versions:
         raise UserError(
             f"these results come from different versions of the model: {shown}. They may differ "
-            "for that reason alone. Run them again, or pass --across-versions"
+            "for that reason alone. Run them again, or pass --across-versions",
+            code=OTHER_VERSION,
         )
     return [f"different versions of the model: {shown}"]
 
 
-def _with_tables(
+def with_tables(
     ledger: Ledger, names: Sequence[str], metrics: Sequence[str], group: str | None
 ) -> tuple[Sequence[str], list[str]]:
     """Return the metrics, split into any groups, and notes on those that come from tables."""

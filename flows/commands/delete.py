@@ -73,7 +73,7 @@ def delete_named(
         if ask is not None and not ask(f"delete {name} ({state})?"):
             console.print("nothing was deleted")
             return
-        _delete(workspace, ledger, name, experiment, console)
+        delete_parts(workspace, ledger, name, experiment, console)
         console.print(f"[green]deleted[/] {name}")
         if kept:
             console.print(for_terminal(f"kept {kept}"), soft_wrap=True)
@@ -103,13 +103,22 @@ def _parts(ledger: Ledger, name: str, place: Path) -> list[Removal]:
     return [removal for removal in found if removal.n]
 
 
-def _delete(
-    workspace: Workspace, ledger: Ledger, name: str, experiment: Experiment | None, console: Console
+def delete_parts(
+    workspace: Workspace,
+    ledger: Ledger,
+    name: str,
+    experiment: Experiment | None,
+    console: Console,
+    *,
+    is_for_good: bool = False,
 ) -> None:
-    """Delete all parts; the ledger's rows last, so that the command can be repeated."""
+    """Delete all parts; the ledger's rows last, so that the command can be repeated.
+
+    If it `is_for_good`, the workspace's own MLflow does not keep its runs among the deleted ones.
+    """
     revoke_claims(ledger, name)
     if experiment is not None:
-        _delete_from_mlflow(workspace, ledger, experiment, console)
+        _delete_from_mlflow(workspace, ledger, experiment, console, is_for_good=is_for_good)
     ResultFolder(workspace.experiment(name)).remove()
     checkpoints = CheckpointFolder(workspace.checkpoints)
     remove_garbage(ledger, checkpoints, name)
@@ -122,7 +131,12 @@ def _delete(
 
 
 def _delete_from_mlflow(
-    workspace: Workspace, ledger: Ledger, experiment: Experiment, console: Console
+    workspace: Workspace,
+    ledger: Ledger,
+    experiment: Experiment,
+    console: Console,
+    *,
+    is_for_good: bool,
 ) -> None:
     """Delete the experiment's MLflow runs from the server and the workspace. Warn on failure."""
     places = []
@@ -138,7 +152,9 @@ def _delete_from_mlflow(
 
     for tracking in places:
         try:
-            n_left = delete_published(tracking, ledger, experiment, workspace.folder)
+            n_left = delete_published(
+                tracking, ledger, experiment, workspace.folder, is_for_good=is_for_good
+            )
         except (ServiceUnavailable, ConfigurationError) as error:
             console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")
         else:

@@ -125,8 +125,15 @@ def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
             points=example.points,
             sweep=example.sweep,
         ),
+        **_defaults(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [f"quorumlab run +study={study}"]
+
+
+def _defaults(folder: Path, model: str) -> dict[str, str]:
+    """Return the file that makes a new project's model its default. Others keep their behaviour."""
+    is_new = (folder / "conf/config.yaml").exists() or not any(folder.glob("conf/**/*.yaml"))
+    return {"conf/config.yaml": _render("config.yaml", name=model)} if is_new else {}
 
 
 def _study_name(folder: Path, model: str) -> str:
@@ -169,6 +176,7 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
             sweep="parameters.NAME: 1,2,3",
             **_first_question(defaults),
         ),
+        **_defaults(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [*advice, f"quorumlab run +study={study}"]
 

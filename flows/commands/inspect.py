@@ -18,6 +18,7 @@ from rich.table import Table
 
 from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.terminal.experiments import show_list
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import (
@@ -31,6 +32,7 @@ from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of, readable_config
@@ -54,18 +56,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
-HEADINGS = (
-    "experiment",
-    "state",
-    "points",
-    "runs",
-    "finished",
-    "steps done",
-    "date",
-    "model",
-    "commit",
-)
-WIDE, MAX_LISTED, MAX_STATEMENTS = 120, 20, 5
+MAX_LISTED, MAX_STATEMENTS = 20, 5
 STALE_SECONDS = 30.0
 FIRST_STATES = (State.FAILED, State.QUARANTINED, State.RUNNING, State.PLANNED)
 """The order in which runs are listed, if not all are."""
@@ -75,29 +66,7 @@ def show_experiments(folder: Path, console: Console) -> None:
     """Print a table of all experiments of a workspace."""
     with opened(folder) as (workspace, ledger):
         console.print(f"experiments in {workspace.folder}", markup=False, soft_wrap=True)
-        table = Table(box=SIMPLE_HEAD, pad_edge=False, collapse_padding=True)
-        for heading in HEADINGS:
-            is_name = heading in ("experiment", "model")
-            table.add_column(heading, no_wrap=not is_name, overflow="fold")
-        for experiment in ledger.experiments():
-            rows = ledger.runs_of(experiment.name)
-            source = source_of(experiment, workspace.folder)
-            done = sum(kept_steps(ledger, rows).values())
-            cells = (
-                experiment.name,
-                state_of(ledger, experiment),
-                len(experiment.points),
-                len(rows),
-                sum(row.is_finished for row in rows),
-                f"{done:,} of {sum(row.horizon for row in rows):,}",
-            )
-            commit = (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes
-            about = date_of(experiment), source.short_name, commit
-            table.add_row(*(for_terminal(str(cell)) for cell in (*cells, *about)))
-    console.width = max(console.width, 80 if console.is_terminal else WIDE)
-    if console.width < WIDE:
-        del table.columns[HEADINGS.index("steps done")]
-    console.print(table)
+        show_list(ledger, console)
 
 
 def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace) -> Iterator[str]:
@@ -152,6 +121,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         UserError: there is no such experiment.
     """
     with opened(folder) as (workspace, ledger):
+        name = experiment_called(ledger, name)
         experiment = find_experiment(ledger, name)
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
@@ -257,7 +227,7 @@ def verify_workspace(
             report, problems = _validate_again(ledger, name, console)
             unmet += problems
             for failure in (f for f in report.failed if f.expectation != CHAIN):  # reported above
-                text = f"run {failure.run_id[:12]}: {failure.expectation}: {failure.detail}"
+                text = f"run {failure.run_id[:12]}: {report.title(failure.expectation)}: {failure.detail}"
                 (unmet if failure.expectation.startswith(OWN_EXPECTATION) else broken).append(text)
             if docs and report.suites:
                 page = write_data_docs(workspace.experiment(name), name, report.suites)

@@ -17,7 +17,6 @@ from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
-from quorumlab.sim_core.models.external.variables import HydraSection
 from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
@@ -126,10 +125,7 @@ def _debugging(experiment: Experiment, row: RunRow, folder: Path) -> str:
     replay = shlex.join(
         ["replay", run, *["--workspace", str(folder)] * (folder != Path("workspace"))]
     )
-    debugger = f"{shlex.quote(settings.get('python') or sys.executable)} -m pdb"
-    if "program" in settings:
-        # Without the run's variables, the script would start anew, outside the debugger.
-        fixed = HydraSection.model_validate(settings.get("hydra", {})).job.fixed()
-        env = shlex.join(["env", *(f"{name}={value}" for name, value in fixed.items())])
-        return f"quorumlab {replay} --script > run_{run}.py && {env} {debugger} run_{run}.py"
-    return f"{debugger} -m quorumlab.flows.cli.main {replay} --debug"
+    if "program" not in settings:
+        return f"{shlex.quote(sys.executable)} -m pdb -m quorumlab.flows.cli.main {replay} --debug"
+    is_python = (settings.get("binding") or {}).get("kind") not in ("command", "program")
+    return f"quorumlab {replay} " + ("--pdb" if is_python else f"--script > run_{run}.py")

@@ -26,10 +26,11 @@ from quorumlab.flows.failed_extension import ExtensionFailed, take_back
 from quorumlab.flows.lost_tables import runs_without_tables
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.flows.terminal.questions import agrees
 from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import RunFailed
+from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
@@ -58,6 +59,8 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
 
+KEEP_OLD = "Keep it under a dated name, and run again?"
+
 
 def launch_experiment(
     config: ExperimentConfig,
@@ -65,6 +68,7 @@ def launch_experiment(
     *,
     execute: bool = True,
     console: Console | None = None,
+    may_ask: bool = False,
 ) -> None:
     """Check the configuration, then run the experiment and show its progress.
 
@@ -78,15 +82,22 @@ def launch_experiment(
         name = config.experiment.name or plan_experiment(config, points).name
         expect_finished(show_report(name, config, console))
         return
-    _, failure = launch_study(config, points, console)
+    _, failure = launch_study(config, points, console, may_ask=may_ask)
     if failure is not None:
         raise failure
 
 
 def launch_study(
-    config: ExperimentConfig, points: Sequence[Point], console: Console | None = None
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    console: Console | None = None,
+    *,
+    may_ask: bool = False,
+    terminal: Terminal | None = None,
 ) -> tuple[str, RunFailed | None]:
     """Run a study of any kind. Return the name that its results have, and the error if runs failed.
+
+    If it `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
 
     Raises:
         UserError: before anything is started or written.
@@ -95,19 +106,33 @@ def launch_study(
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
         model = load_model(config.model)
         config = named_apart(ProjectVersions.of(model).continued(config, points), points)
-        plan, is_complete = check_before_start(config, points)
         try:
-            _run(config, points, plan, console or Console(highlight=False), is_complete=is_complete)
+            plan, is_complete = check_before_start(config, points)
+        except ExperimentConflict as error:
+            if not (may_ask and agrees(error.problem, KEEP_OLD)):
+                raise
+            config = keeping_old(config)
+            plan, is_complete = check_before_start(config, points)
+        is_first = not any(open_workspace(config.workspace).experiment(plan.name).parent.glob("*"))
+        terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
+        try:
+            _run(config, points, plan, terminal, is_complete=is_complete)
         except RunFailed as error:
             return error.name if isinstance(error, ExtensionFailed) else plan.name, error
     return plan.name, None
+
+
+def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
+    """Return a configuration with `experiment.keep_old=true`."""
+    section = config.experiment.model_copy(update={"keep_old": True})
+    return config.model_copy(update={"experiment": section})
 
 
 def _run(
     config: ExperimentConfig,
     points: Sequence[Point],
     plan: Plan,
-    console: Console,
+    terminal: Terminal,
     *,
     is_complete: bool,
 ) -> None:
@@ -118,9 +143,7 @@ def _run(
     needs_server = is_flow and not is_in_flow()
     if needs_server:
         begin_server(workspace)
-    terminal = Terminal(
-        console, explains=not any(Workspace(workspace).experiment(plan.name).parent.glob("*"))
-    )
+    console = terminal.console
     if is_flow:
         with console.status("starting Prefect"):
             if needs_server:
@@ -154,7 +177,9 @@ def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
         UserError: before anything is started or written.
         RunFailed: a run failed or is invalid.
     """
-    name, failure = launch_study(config, [], Console(stderr=bool(document), highlight=False))
+    name, failure = launch_study(
+        config, [], Console(stderr=bool(document), highlight=False), may_ask=True
+    )
     folder = Workspace(config.workspace.expanduser().absolute()).experiment(name)
     if document and (folder / document).is_file():
         Console().print_json((folder / document).read_text("utf-8"))

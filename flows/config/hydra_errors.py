@@ -15,7 +15,8 @@ from omegaconf.errors import OmegaConfBaseException
 from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.overrides import hydra_advice
-from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.own_models import how_to_choose, registered_models
+from quorumlab.flows.config.project_files import files_read, leaves
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import experiment_config
@@ -42,9 +43,8 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
     try:
         yield
     except (HydraException, OmegaConfBaseException) as error:
-        is_own = any(word.startswith("program=") for word in overrides)
-        advice = " (parameters of your model are parameters.NAME=VALUE)" if is_own else ""
         keys = tuple(UNKNOWN_KEY.findall(_text_of(error))[:1])
+        advice = _for_own_model(overrides, *keys)
         raise ConfigurationError(
             f"{_describe_hydra(error)}{advice}", code="unknown-key" if keys else "", subjects=keys
         ) from error
@@ -54,6 +54,20 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
         raise ConfigurationError(
             f"cannot be understood: {given}: {shortened(reason, MAX_MESSAGE)}"
         ) from error
+
+
+def _for_own_model(overrides: Sequence[str], key: str = "") -> str:
+    """Return a hint for a command that runs a user's model, or that may have been meant to."""
+    is_typed = any(word.startswith("program=") for word in overrides)
+    if not key or not (is_typed or registered_models()):
+        return ""
+    if not is_typed and not any("program" in file.values for file in files_read()):
+        return f". {how_to_choose()}"
+    if key in known_keys() and not is_typed:
+        return " (it belongs to the built-in model: add model=network)"
+    return (
+        f" (parameters of your model are parameters.{key if key.isidentifier() else 'NAME'}=VALUE)"
+    )
 
 
 def _text_of(error: Exception) -> str:

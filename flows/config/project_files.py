@@ -21,7 +21,14 @@ from omegaconf.errors import OmegaConfBaseException
 from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
-from quorumlab.flows.config.search_path import CONF, groups, in_project, is_config_path, own_folders
+from quorumlab.flows.config.search_path import (
+    CONF,
+    groups,
+    in_project,
+    is_config_path,
+    note_file,
+    own_folders,
+)
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
@@ -84,6 +91,7 @@ class ProjectSource(FileConfigSource):
         file = Path(self.path, f"{name}.yaml")
         if name == BASE and not file.exists():
             return FileConfigSource("main", str(CONF)).load_config("config")
+        note_file(file)
         try:
             text = open_yaml(file).read()
             result = super().load_config(config_path)

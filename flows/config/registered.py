@@ -8,12 +8,16 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from quorumlab.flows.config.hydra_config import initialized
-from quorumlab.flows.config.overrides import choices_of
+import docstring_parser
+
+from quorumlab.flows.config.hydra_config import initialized, unresolved
+from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.own_models import registered_models as registered_models
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
@@ -24,7 +28,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_registry import experiment_config, load_model, model_names
+from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
@@ -72,6 +76,8 @@ class Registration:
     """The parameters whose values become part of a file's text, which may be code."""
     tables: Sequence[str] = ()
     """The tables of draws that a form offers."""
+    descriptions: Mapping[str, str] = field(default_factory=dict)
+    """What the model's docstrings say of its parameters."""
 
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
@@ -109,9 +115,14 @@ def is_path(value: object) -> bool:
     return bool(re.fullmatch(WORD, value)) and (project_folder() / value).exists()
 
 
-def registered_models() -> list[str]:
-    """Return the names of the models in `conf/model` that are not built in."""
-    return [name for name in choices_of("model") if name not in model_names()]
+def has_own_default() -> bool:
+    """Return whether the project's `conf/config.yaml` chooses one of its own models."""
+    try:
+        with initialized([], "config"), explained([]):
+            return bool(unresolved("config", []).values.get("program"))
+    except ConfigurationError as error:  # the maintenance flows must still be registered
+        LOG.warning("%s", error)
+        return False
 
 
 def registration(overrides: Sequence[str]) -> Registration:
@@ -136,9 +147,11 @@ def registration(overrides: Sequence[str]) -> Registration:
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
         config = experiment_config(values)
         found: dict[str, Any] = {}
+        docstrings: list[str] = []
         if isinstance(config, ExternalSettings):
             binding = binding_of(config)
             found = host_of(config).signature(config, binding.kind, binding.method)
+            docstrings = host_of(config).description.get("docstrings", [])
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices
     return Registration(
@@ -149,7 +162,21 @@ def registration(overrides: Sequence[str]) -> Registration:
         found.get("types", {}),
         found.get("in_templates", ()),
         tables,
+        dict(_descriptions(found, docstrings)),
     )
+
+
+def _descriptions(
+    signature: Mapping[str, Any], docstrings: Sequence[str], prefix: str = ""
+) -> Iterator[tuple[str, str]]:
+    """Yield dotted names with their descriptions, from the styles of Google, NumPy and Sphinx."""
+    for text in docstrings:
+        with suppress(docstring_parser.ParseError):  # it is free text
+            for each in docstring_parser.parse(text).params:
+                for name in each.arg_name.split(",") if each.description else ():
+                    yield prefix + name.strip(), " ".join(str(each.description).split())
+    for name, inner in signature.get("objects", {}).items():
+        yield from _descriptions(inner, inner.get("docstrings", ()), f"{prefix}{name}.")
 
 
 def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:

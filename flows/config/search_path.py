@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -12,6 +13,22 @@ from quorumlab.sim_core.folders.project import project_folder
 
 CONF = Path(__file__).resolve().parents[2] / "conf"
 _named: ContextVar[tuple[Path | None, Path | None]] = ContextVar("named", default=(None, None))
+_noted: ContextVar[set[Path]] = ContextVar("noted")
+
+
+@contextmanager
+def noting_files(files: set[Path]) -> Iterator[None]:
+    """Within the block, add the user's files that a configuration is made of to a set."""
+    token = _noted.set(files)
+    try:
+        yield
+    finally:
+        _noted.reset(token)
+
+
+def note_file(file: Path) -> None:
+    """See `noting_files`."""
+    _noted.get(set()).add(Path(os.path.normpath(file.absolute())))
 
 
 @contextmanager

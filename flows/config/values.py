@@ -24,9 +24,10 @@ from quorumlab.flows.config.hydra_config import (
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.models import located
 from quorumlab.flows.config.overrides import as_name, refuse_hostile
+from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
-from quorumlab.flows.config.search_path import CONF, files_of, groups
-from quorumlab.sim_core.compat.keys import translate_settings
+from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
+from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
@@ -124,6 +125,10 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
                 f"or refer to its values as ${{{key}.KEY}}",
                 key=key,
             )
+        elif key in ("parameters", "metrics") and values["model"] == FIRST_MODEL:
+            raise ConfigurationError(
+                "the built-in model has no such section", key=key, advice=how_to_choose()
+            )
         elif files_read():
             expect_known("key", [key], known, key)
 
@@ -160,6 +165,7 @@ def in_point(label: str) -> Iterator[None]:
 
 def _read_list(file: Path) -> Any:
     """Return the content of a YAML or JSON file. The schema validates it later."""
+    note_file(file)
     try:
         if file.suffix.lower() == ".json":  # OmegaConf would take `${` for an interpolation
             return json.load(open_yaml(file))

@@ -5,19 +5,21 @@ from __future__ import annotations
 import json
 import os
 from pathlib import Path
-from urllib.parse import quote
+from urllib.parse import quote, urlsplit
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.groups import runs_filter, saved_view
+from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.groups import group_names, runs_filter, saved_view
 from quorumlab.tasks.mlflow.owner import Owner
+from quorumlab.tasks.session import Session
 
 ALL_POINTS = "All points in MLflow"
 MAX_COMPARED = 30
 """Points that MLflow shows side by side."""
-ANSWER_SECONDS = 5.0
+ANSWER_SECONDS, LINK_SECONDS = 5.0, 1.0
 ONLY_TRAINING = "workflowType=machine_learning"
 """Without it MLflow's menu is the one for language models."""
 
@@ -61,11 +63,40 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     (group,) = (each for each in found.json()["experiments"] if each["experiment_id"] == number)
     view = saved_view({tag["key"]: tag["value"] for tag in group.get("tags", [])}, name, mark)
     ids = quote(json.dumps([point["run_id"] for point in points]))
-    public = httpx.URL(os.environ.get("MLFLOW_UI_URL", server)).copy_with(userinfo=b"")
-    page = f"{str(public).rstrip('/')}/#"
+    page = _pages_of(server)
     return {
         ALL_POINTS: f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&viewStateShareKey={view or name}",
         "Points side by side in MLflow": (
             f"{page}/compare-runs?runs={ids}&experiments={quote(json.dumps([number]))}&{ONLY_TRAINING}"
         ),
     }
+
+
+def live_link(session: Session) -> str | None:
+    """Return the page on which an experiment's runs will appear; None without a server.
+
+    The first experiment of a study or a model has no page yet, and gets the list that will lead to it.
+    """
+    tracking, workspace = session.config.tracking, session.workspace.folder
+    if tracking.kind == "off":
+        return None
+    is_local = tracking.kind == "mlflow_local"
+    server = address_of(workspace, MLFLOW) if is_local else tracking_address(tracking, workspace)
+    if not server or not server.startswith("http"):
+        return None
+    import httpx
+
+    title, page = group_names(session.experiment())[0], _pages_of(server)
+    address = f"{server.rstrip('/')}/api/2.0/mlflow/experiments/get-by-name"
+    try:
+        found = httpx.get(address, params={"experiment_name": title}, timeout=LINK_SECONDS)
+        number = int(found.raise_for_status().json()["experiment"]["experiment_id"])
+    except (httpx.HTTPError, ValueError, KeyError):  # publishing says so if the server is away
+        return f"{page}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
+    wanted = quote(runs_filter(session.name, None))
+    return f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&searchFilter={wanted}"
+
+
+def _pages_of(server: str) -> str:
+    public = urlsplit(os.environ.get("MLFLOW_UI_URL", server))
+    return public._replace(netloc=public.netloc.rpartition("@")[2]).geturl().rstrip("/") + "/#"

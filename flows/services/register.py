@@ -13,7 +13,7 @@ from contextlib import redirect_stdout
 from io import StringIO
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 import yaml  # type: ignore[import-untyped]
@@ -24,6 +24,7 @@ from prefect.exceptions import ObjectNotFound
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
+from quorumlab.flows.config.registered import has_own_default
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.project_deployments import project_deployments
@@ -34,6 +35,7 @@ PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
 AT_ONCE_ON_SHARED_RAY = 4
 """Flow runs of `sweep`, and of `study`. Ray limits their CPUs, but each also takes memory."""
+OF_NETWORK = ("quickstart", "sweep", "nightly-benchmark", "hourly-canary")
 ORIGIN = "Runs the flows of the project in "
 """Start of the work pool's description, which ends with a folder."""
 
@@ -63,7 +65,7 @@ def register(
             "would be replaced. Use another server. If that project has moved here, add --replace"
         )
     _create_pool(kind, template)
-    built_in = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
+    built_in = _built_in()
     if shared_ray:  # the deployments refer to this very object
         built_in["definitions"]["one_at_a_time"]["limit"] = AT_ONCE_ON_SHARED_RAY
     _deploy(yaml.safe_dump(built_in))
@@ -71,6 +73,14 @@ def register(
     register_project()
     if n_skipped := skip_missed_runs(POOL):
         print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
+
+
+def _built_in() -> dict[str, Any]:
+    """Return our prefect.yaml. A project with its own default model gets nothing about the network."""
+    content: dict[str, Any] = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
+    if has_own_default():
+        content["deployments"] = [d for d in content["deployments"] if d["name"] not in OF_NETWORK]
+    return content
 
 
 def _create_pool(kind: str, template: Path) -> None:
@@ -97,7 +107,7 @@ def _registered_folder() -> Path | None:
 
 def register_project() -> None:
     """Register the project's deployments one by one, so that a mistake stops no other."""
-    built_in = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())["deployments"]
+    built_in = _built_in()["deployments"]
     for deployment in project_deployments(_warn):
         if deployment.entry in built_in:
             continue

@@ -91,6 +91,8 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
         running = {service.name: service for service in found if service.process is not None}
         if PREFECT not in running:  # the worker is connected to the old server
             running.pop(WORKER, None)
+        if WORKER in running and not _can_serve_here(running[WORKER], workspace.folder):
+            del running[WORKER]
         if find_shared_ray(workspace.folder) is None:  # the workspace has moved
             running.pop(RAY, None)
         stop(service for service in found if service.name not in running)
@@ -104,6 +106,24 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
                 _forget_ray(workspace.folder)
             raise
     _show(workspace.folder, running, console)
+
+
+def _can_serve_here(worker: Service, workspace: Path) -> bool:
+    """Return whether a worker is this project's. It gives its Python and its variables to every flow.
+
+    Raises:
+        UserError: it serves another project that still exists.
+    """
+    try:
+        project = Path(psutil.Process(worker.pid).cwd())
+    except psutil.NoSuchProcess:
+        return False
+    if project.is_dir() and not project.samefile("."):
+        raise UserError(
+            f"the services of {workspace} run the project in {project}, with its Python and variables. "
+            "Run quorumlab up there, stop them first with quorumlab down, or choose another --workspace"
+        )
+    return project.is_dir()
 
 
 def _start_all(
@@ -259,6 +279,8 @@ def _register(environment: Mapping[str, str]) -> list[str]:
 def _streamlit(port: str) -> list[str]:
     """Return the arguments that start the dashboard. Its settings are in `.streamlit/config.toml`."""
     address = ["--server.address", HOST, "--server.port", port, "--browser.serverAddress", HOST]
+    if not os.environ.get("STREAMLIT_SERVER_ALLOWED_HOSTS"):  # against DNS rebinding
+        address += ["--server.allowedHosts", HOST, "--server.allowedHosts", "localhost"]
     return ["streamlit", "run", str(files("quorumlab.dashboard") / "app.py"), *address]
 
 

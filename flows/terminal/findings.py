@@ -22,16 +22,26 @@ FEWEST_LINES, MOST_LINES = 8, 22
 
 
 def show_findings(
-    found: Findings, console: Console, title: str = "", room: int | None = None
-) -> None:
-    """Print the answer, its tables, the warnings and the notes.
+    found: Findings,
+    console: Console,
+    title: str = "",
+    room: int | None = None,
+    *,
+    has_heading: bool = False,
+) -> int:
+    """Print the answer, its tables, the warnings and the notes. Return the number of lines.
 
     With `room`, tables shrink so that all fits into so many lines. Warnings are never cut.
+    With `has_heading`, the heading is printed even without statements.
     """
     answer, glance = found.answer, found.glance
     with _narrowed(console, SCREEN_WIDTH if glance else console.width):
         heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
-        above = [heading, _bullets(answer.statements, console)] if answer.statements else []
+        above: Sequence[RenderableType] = (
+            [heading, _bullets(answer.statements, console)]
+            if answer.statements
+            else [heading] * has_heading
+        )
         below = [_warning(str(warning)) for warning in found.warnings]
         below += [for_terminal(note, "dim") for note in answer.notes]
         left = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
@@ -43,8 +53,10 @@ def show_findings(
             ]
         for table in found.overview[bool(glance) :]:
             tables += _within(table, console, room and left - _height(tables, console))
-        for part in (*above, *tables, *[""] * bool(tables and below), *below):
+        parts = *above, *tables, *[""] * bool(tables and below), *below
+        for part in parts:
             console.print(part)
+        return _height(parts, console)
 
 
 def show_warning(text: str, console: Console) -> None:

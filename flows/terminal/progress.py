@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -28,7 +28,7 @@ from rich.progress import (
 from rich.text import Text
 
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
+from quorumlab.flows.services.mlflow_pages import ALL_POINTS, live_link, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.flows.terminal.findings import (
@@ -41,6 +41,7 @@ from quorumlab.flows.terminal.findings import (
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.findings.findings import Findings, NextStep
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.validation_report import RuleResult, tally
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
@@ -54,7 +55,7 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 from quorumlab.tasks.write_results import PAGE
 
-MAX_BARS = 8
+MAX_BARS, MAX_CHANGES = 8, 6
 LINES_BELOW, LINES_OF_ERROR = 14, 3
 """What follows the findings on the screen: the state, places and next steps; and why runs failed."""
 PROVISIONAL_COST = 0.02
@@ -65,6 +66,12 @@ class _Display(Progress):
     """Progress bars below a table that can be replaced."""
 
     table: RenderableType | None = None
+
+    def show(self, table: RenderableType | None) -> None:
+        """Replace the table now. If the height changed during a print, Rich would erase other lines."""
+        self.table = table
+        if self.live.is_started:
+            self.refresh()
 
     def get_renderables(self) -> Iterator[RenderableType]:
         if self.table is not None:
@@ -86,7 +93,7 @@ class Terminal(ProgressListener):
         self._steps_left: dict[str, int] = {}
         self._bar_of: dict[str, TaskID] = {}
         self._stage: TaskID | None = None
-        self._n_runs = self._n_ended = 0
+        self._n_runs = self._n_ended = self._lines_above = 0
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
         self._has_answered = self._has_one_bar = False
@@ -111,6 +118,11 @@ class Terminal(ProgressListener):
             if self._stage is None:
                 self._stage = self.display.add_task("", total=None)
             self.display.update(self._stage, description=f"[bold]{escape(text)}[/]")
+
+    def registered(self, session: Session) -> None:
+        """Show where MLflow will have the points."""
+        if not self.console.quiet and (link := live_link(session)):
+            self.console.print(f"MLflow   {link}", markup=False, soft_wrap=True)
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
         """Show a bar per point, or one for many points, with the steps that are done."""
@@ -193,8 +205,7 @@ class Terminal(ProgressListener):
         if is_due and self.console.is_terminal:
             room = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
             found = table() if room >= FEWEST_LINES else None
-            self.display.table = found and at_a_glance(found, self.console, room)
-            self.display.refresh()
+            self.display.show(found and at_a_glance(found, self.console, room))
             pause = (time.monotonic() - began) / PROVISIONAL_COST if n_needed else 0.0
             self._next_table = self._n_ended + max(1, self._n_runs // 10), began + pause
 
@@ -206,17 +217,28 @@ class Terminal(ProgressListener):
         """Show a warning."""
         show_warning(text, self.console)
 
+    def changed(self, found: Findings, session: Session) -> None:
+        """Show what an edit has done. A few changes get their table, and more a command for it."""
+        is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
+        notes = tuple(note for note in found.answer.notes if note != found.answer.legend)
+        short = Findings(replace(found.answer, notes=notes), tables=found.tables if is_few else ())
+        self.display.show(None)
+        self.console.print()
+        self._lines_above = 2 + show_findings(short, self.console, has_heading=True)
+        self._show_steps(() if is_few else found.next_steps, session)
+
     def compared(self, outcome: Outcome) -> None:
         """Show the results and the answer, with what speaks against them."""
         self._has_answered = True
-        found, self.display.table = outcome.conclusion, None
+        self.display.show(None)
+        found = outcome.conclusion
         notes = (
             note for note in found.answer.notes if self._explains or note != found.answer.legend
         )
         found = replace(found, answer=replace(found.answer, notes=tuple(notes)))
         room = SCREEN_LINES - LINES_BELOW - LINES_OF_ERROR * (outcome.state != State.FINISHED)
         self.console.print()
-        show_findings(found, self.console, room=room - 1)
+        show_findings(found, self.console, room=max(1, room - 1 - self._lines_above))
         self.console.print()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
@@ -230,7 +252,10 @@ class Terminal(ProgressListener):
             self.console.print(line, highlight=False)
         places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
-        for step in outcome.conclusion.next_steps:
+        self._show_steps(outcome.conclusion.next_steps, session)
+
+    def _show_steps(self, steps: Iterable[NextStep], session: Session) -> None:
+        for step in steps:
             command = f" {_command(session, *step.command)}" if step.command else ""
             hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
             self.console.print(hint, soft_wrap=True)

@@ -2,16 +2,28 @@
 
 from __future__ import annotations
 
+import json
 import math
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
-from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question
+from quorumlab.sim_core.analysis.comparison.report import compare_pairs
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
+from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Direction, directed
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import expect_known, listed
+
+Pairs = Mapping[str, tuple[Sequence[RunRecord], Sequence[RunRecord]]]
+"""The old and the new runs of each point, by its new label."""
+NUMBERED = re.compile(r"[pt]\d+(_.*)?")
+"""A label that only counts the points of a design or a search."""
+OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
+"""It is a finding at this share of the level, so that it adds few false ones."""
 
 
 @dataclass(frozen=True)
@@ -23,11 +35,18 @@ class Regression:
     """Sentences on metrics that had finite values before, and have none now."""
     notes: tuple[str, ...] = ()
     """Sentences on what could not be compared."""
+    overall: tuple[Comparison, ...] = ()
+    """Changes of the mean over many points. No single point may have enough runs to show them."""
+    partners: Mapping[str, str] = field(default_factory=dict)
+    """The old label of each point that both have."""
+    moved: frozenset[tuple[str, str]] = frozenset()
+    """The points and metrics, compared or not, of which a run has another value or none has a pair."""
 
     @property
     def worse(self) -> list[str]:
         """Sentences on what is lost, or significantly worse by more than the smallest effect."""
-        return [*(each.sentence for each in self.comparisons if _is_worse(each)), *self.lost]
+        found = list(filter(_is_worse, self.comparisons)) or filter(_is_worse, self.overall)
+        return [*(each.sentence for each in found), *self.lost]
 
 
 def _is_worse(comparison: Comparison) -> bool:
@@ -41,45 +60,36 @@ def _is_worse(comparison: Comparison) -> bool:
 def compare_versions(
     before: Sequence[RunRecord], after: Sequence[RunRecord], question: Question
 ) -> Regression:
-    """Compare the points with equal labels, paired by seed. Today's meanings of the metrics count.
+    """Compare the points that both have, paired by seed. Today's meanings of the metrics count.
 
-    The points share `question.alpha` equally, and Holm's correction covers the metrics of each.
+    Holm's correction covers all points and metrics.
+
+    Raises:
+        UserError: a smallest effect names an unknown metric.
     """
+    meanings, known, least = meanings_of(after), metric_names([*after, *before]), question.smallest
+    expect_known("metric", [*least.absolute, *least.shares], known)
     question = Question(
-        metrics=question.metrics,
+        metrics=question.metrics or tuple(meanings.main(known)),
         alpha=question.alpha,
-        smallest=question.smallest,
+        smallest=least,
         is_deterministic=question.is_deterministic,
     )
-    old, new = _by_label(before), _by_label(after)
-    labels = [label for label in new if label in old]
-    meanings = meanings_of(after)
-    asked = question.metrics or meanings.main(metric_names([*after, *before]))
-    comparisons: list[Comparison] = []
-    lost: list[str] = []
-    for label in labels:
-        had, has = _defined(old[label]), _defined(new[label])
-        lost += [
-            f"{label} has no finite value of {name} any more"
-            for name in directed(asked)
-            if name in had - has
-        ]
-        if metrics := tuple(each for each in asked if directed([each]).keys() <= had & has):
-            baseline = f"{label} before"
-            earlier = [replace(run, label=baseline, meanings=meanings) for run in old[label]]
-            part = replace(
-                question,
-                baseline=baseline,
-                metrics=metrics,
-                alpha=question.alpha / len(labels),
-                with_effects=False,
-            )
-            comparisons += compare([*earlier, *new[label]], [baseline, label], part).comparisons
+    old, new = _by_label([replace(run, meanings=meanings) for run in before]), _by_label(after)
+    partners, asked = same_points(before, after), directed(question.metrics)
+    pairs = {label: (old[was], new[label]) for label, was in partners.items()}
+    comparisons = _compared(pairs, question)
+    lost = [
+        f"{label} has no finite value of {name} any more"
+        for label, (was, now) in pairs.items()
+        for name in sorted(asked.keys() & (defined(was) - defined(now)))
+    ]
+    moved = frozenset((label, name) for label in pairs for name in _moved(*pairs[label]))
     gaps = {
-        "Points that only one of the two has": sorted(old.keys() ^ new.keys()),
-        "Metrics without earlier values": [
-            name for name in directed(asked) if name not in _defined(before)
-        ],
+        "Points that only one of the two has": sorted(
+            (old.keys() - partners.values()) | (new.keys() - partners)
+        ),
+        "Metrics without earlier values": sorted(asked.keys() - defined(before)),
         "Metrics that have no direction, and so are never worse": sorted(
             {c.metric for c in comparisons if c.meaning.better == Direction.NEITHER}
         ),
@@ -88,7 +98,68 @@ def compare_versions(
         ],
     }
     notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
-    return Regression(tuple(comparisons), tuple(lost), notes)
+    return Regression(comparisons, tuple(lost), notes, _overall(pairs, question), partners, moved)
+
+
+def same_points(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> dict[str, str]:
+    """Return the old label of each new point that has the same name, or else the same swept values."""
+    old, new = ({run.label: run for run in runs} for runs in (before, after))
+    swept = sorted({key for run in (*old.values(), *new.values()) for key in run.point})
+
+    def values_of(run: RunRecord) -> str:
+        settings = flatten(run.config) | run.point
+        return json.dumps([settings.get(key) for key in swept], sort_keys=True)
+
+    named = {label for label in old.keys() & new.keys() if not NUMBERED.fullmatch(label)}
+    others = {values_of(run): label for label, run in old.items() if label not in named}
+    found = {x: x if x in named else others.pop(values_of(run), None) for x, run in new.items()}
+    return {label: was for label, was in found.items() if was is not None}
+
+
+def _compared(pairs: Pairs, question: Question) -> tuple[Comparison, ...]:
+    records: list[RunRecord] = []
+    places, asked = [], directed(question.metrics)
+    for label, (was, now) in pairs.items():
+        baseline, both = f"{label} before", defined(was) & defined(now)
+        records += [*(replace(run, label=baseline) for run in was), *now]
+        places += [(label, baseline, metric) for metric in asked if metric in both]
+    return compare_pairs(records, places, question) if places else ()
+
+
+def _overall(pairs: Pairs, question: Question) -> tuple[Comparison, ...]:
+    whole = [both for both in pairs.values() if all(map(defined, both))]
+    if len(whole) <= FEW_POINTS:
+        return ()
+    olds, news = zip(*whole, strict=True)
+    metrics = [name for name in directed(question.metrics) if not is_measured(news[0], name)]
+    found = _compared({OVERALL: (_averaged(olds, metrics), _averaged(news, metrics))}, question)
+    level = OVERALL_LEVEL * question.alpha
+    return tuple(
+        c for c in found if c.is_finding and c.p_adjusted is not None and c.p_adjusted < level
+    )
+
+
+def _averaged(points: Sequence[Sequence[RunRecord]], metrics: Sequence[str]) -> list[RunRecord]:
+    """Return a run for each replicate, with the means of all points. These share random numbers."""
+    averaged = []
+    for runs in zip(*points, strict=False):
+        means = dict.fromkeys(runs[0].metrics)
+        for name in metrics:
+            values = [value for run in runs if (value := _value(run, name)) is not None]
+            if len(values) == len(runs):
+                means[name] = sum(value / len(values) for value in values)
+        averaged.append(replace(runs[0], label=OVERALL, metrics=means, courses={}, details={}))
+    return averaged
+
+
+def _moved(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> set[str]:
+    old = {run.pairing: run for run in before if run.state == State.FINISHED}
+    pairs = [(old[r.pairing], r) for r in after if r.state == State.FINISHED and r.pairing in old]
+    return {
+        name
+        for name in {*metric_names(before)} & {*metric_names(after)}
+        if not pairs or any(_value(was, name) != _value(now, name) for was, now in pairs)
+    }
 
 
 def _by_label(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
@@ -98,10 +169,16 @@ def _by_label(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
     return points
 
 
-def _defined(records: Sequence[RunRecord]) -> set[str]:
+def _value(run: RunRecord, name: str) -> float | None:
+    value = run.metrics.get(name) if run.state == State.FINISHED else None
+    return None if value is None or math.isnan(value) else value
+
+
+def defined(records: Sequence[RunRecord]) -> set[str]:
+    """Return the metrics that have a finite value in any finished run."""
     return {
         name
         for run in records
-        for name, value in run.metrics.items()
-        if value is not None and math.isfinite(value)
+        for name in run.metrics
+        if (value := _value(run, name)) is not None and math.isfinite(value)
     }

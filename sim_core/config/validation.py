@@ -28,7 +28,7 @@ class OwnExpectation(Frozen):
     severity: Added[Literal["critical", "warning", "info"]] = "critical"
     """Only a critical failure quarantines a run. The others are reported."""
     description: Added[str | None] = None
-    """What the expectation means, for the validation page and Data Docs."""
+    """What the expectation means. Messages, the validation page and Data Docs call it by this."""
 
     @field_validator("kwargs")
     @classmethod

@@ -10,6 +10,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import Workspace, existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -39,6 +40,8 @@ def find_experiment(ledger: Ledger, name: str) -> Experiment:
         UserError: no experiment has this name.
     """
     found = ledger.experiment(name)
+    if found is None and (own := experiment_called(ledger, name)) != name:
+        raise UserError(f"{name!r} is a flow run in Prefect. Use the name of its experiment: {own}")
     if found is None:
         known = ", ".join(e.name for e in ledger.experiments()) or "none"
         raise UserError(f"no experiment {name!r} in this workspace. Available: {known}")

@@ -35,6 +35,21 @@ MISSING_BLOCKS = f"""
             AND e.step / {BLOCK_EVERY} * {BLOCK_EVERY} = e.step
         ) AS found FROM {{batch}} AS r
     ) AS counted WHERE found <> due"""
+DUE_BLOCKS = f"""
+    SELECT run, due_step, step FROM (
+        WITH RECURSIVE due (run, horizon, step) AS (
+            SELECT run, horizon, CAST(0 AS BIGINT) FROM {{batch}} AS r UNION ALL
+            SELECT run, horizon, step + {BLOCK_EVERY} FROM due WHERE step + {BLOCK_EVERY} < horizon
+        )
+        SELECT due.run, due.step AS due_step, e.step
+        FROM due LEFT JOIN block AS e ON e.run = due.run AND e.step = due.step
+    ) AS blocks""".strip()
+SERIES_ROWS = """
+    SELECT e.run, e.step, e.name, r.detail, e.n_values, CASE
+        WHEN e.step < 0 THEN e.n_values + e.step
+        WHEN e.step + e.n_values - 1 >= NULLIF(run.steps, 1) THEN run.steps - e.step
+        ELSE e.n_values END AS n_committed
+    FROM {batch} AS r JOIN series AS e ON e.run = r.run JOIN run ON run.id = r.run""".strip()
 RUN = "run"
 """The table of a rule that does not name one, such as a plug-in's."""
 
@@ -76,6 +91,23 @@ def rules_of(model: Model) -> LedgerRules:
     )
     tables = {query.name: tuple(kind.name for kind in kinds) for query in common}
     tables |= {blocks.name: ("block",), CHAIN: ("block",), **own.tables}
+    if stored.has_series:
+        keeping = [detail for detail in DETAILS if STEP_METRIC.name in stored.kept(detail)]
+        committed, kept = (query.name for query in common)
+        on_columns = {
+            blocks.name: ColumnRule("expect_column_values_to_not_be_null", {"column": "step"}),
+            committed: ColumnRule(
+                "expect_column_pair_values_to_be_equal",
+                {"column_A": "n_values", "column_B": "n_committed"},
+            ),
+            kept: ColumnRule(
+                "expect_column_values_to_be_in_set", {"column": "detail", "value_set": keeping}
+            ),
+        }
+        views = {"block": DUE_BLOCKS, STEP_METRIC.name: SERIES_ROWS}
+        own = replace(
+            own, on_columns={**on_columns, **own.on_columns}, views={**views, **own.views}
+        )
     return replace(own, queries=(blocks, *common, *own.queries), tables=tables)
 
 

@@ -12,7 +12,7 @@ from quorumlab.sim_core.ledger.checkpoint_rows import delete_checkpoints, stored
 from quorumlab.sim_core.ledger.claims import living_owners, revoke
 from quorumlab.sim_core.ledger.store import Ledger, add_steps
 from quorumlab.sim_core.ledger.tables import LINK_TABLES, RUNS, SUMMARIES, row_tables
-from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, WITH_RESULT, State
+from quorumlab.sim_core.runs.run_row import DESCRIBED, OWN_EXPECTATION, WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 
 
@@ -111,5 +111,6 @@ def _mend_links(connection: Connection, run: int, results: Sequence[Segment]) ->
             at_step = own.where(links.steps_done == last.next_step)
             connection.execute(at_step.values(ledger_head=last.head.hex()))
         is_users = links.run_error.startswith(OWN_EXPECTATION, autoescape=True)
+        is_users |= links.run_error.startswith(DESCRIBED)
         held = own.where(links.run_state == State.QUARANTINED, ~is_users)
         connection.execute(held.values(run_state=State.FINISHED, run_error=None, published=False))

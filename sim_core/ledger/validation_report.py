@@ -121,12 +121,19 @@ class ValidationReport:
             text += f" {n_mild} of them only warn{'s' * (n_mild == 1)}."
         return text + (f" {n_unchecked} more had no rows to check." if n_unchecked else "")
 
+    def title(self, expectation: str) -> str:
+        """Return what to call an expectation: its description, if it has one."""
+        return next(
+            (r.description for r in self.rules if r.name == expectation and r.description),
+            expectation,
+        )
+
     def warnings_in_words(self) -> list[str]:
         """Return a line for each unmet expectation that is not critical."""
         counts = Counter(each.expectation for each in self.warnings)
         first = {each.expectation: each for each in reversed(self.warnings)}
         return [
-            f"{name} is not met in {n:,} run{'s' * (n > 1)}; first: run {first[name].run_id[:12]}: {first[name].detail}"
+            f"{self.title(name)} is not met in {n:,} run{'s' * (n > 1)}; first: run {first[name].run_id[:12]}: {first[name].detail}"
             for name, n in counts.items()
         ]
 

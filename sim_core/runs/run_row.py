@@ -45,11 +45,13 @@ WITH_RESULT = (State.FINISHED, State.QUARANTINED)
 _STATES: dict[str, State] = {state: state for state in State}
 OWN_EXPECTATION = "expect_"
 """How the name of a user's expectation begins, and so the error of a run that fails it."""
+DESCRIBED = "your expectation "
+"""How that error begins instead if the expectation has a description."""
 
 
 def is_damage(state: str, error: str | None) -> bool:
     """Return whether a run is quarantined by a rule of the ledger, which `replay` may mend."""
-    return state == State.QUARANTINED and not (error or "").startswith(OWN_EXPECTATION)
+    return state == State.QUARANTINED and not (error or "").startswith((OWN_EXPECTATION, DESCRIBED))
 
 
 def _printable(text: str) -> str:

@@ -7,6 +7,7 @@ import os
 import queue
 import threading
 from collections.abc import Callable, Iterator, Sequence
+from contextvars import ContextVar
 from functools import partial
 
 from quorumlab.sim_core.errors import (
@@ -22,22 +23,30 @@ from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 WORKER = "quorumlab.tasks.execution.worker_process"
+USERS_MODELS = "quorumlab.sim_core.models.external.model"
 
 
 class Worker(ChildProcess):
     """One worker process. It stores nothing, so it may be killed at any time."""
 
-    def __init__(self, nice: int, log: LogTarget | None = None) -> None:
-        """Start the process.
+    def __init__(self, nice: int, *modules: str) -> None:
+        """Start the process. It imports the modules, and waits for `begin`.
 
         Raises:
             ServiceUnavailable: the system starts no process.
         """
-        arguments = [str(nice), *([log.model_dump_json()] if log else [])]
+        self.nice = nice
         try:
-            super().__init__(WORKER, *arguments, environment=os.environ | WORKER_ENVIRONMENT)
+            super().__init__(
+                WORKER, str(nice), *modules, environment=os.environ | WORKER_ENVIRONMENT
+            )
         except OSError as error:
             raise ExecutorStartError(what="a worker process", reason=error) from error
+
+    def begin(self, log: LogTarget | None) -> None:
+        """Give it the log and the variables of its experiment."""
+        with contextlib.suppress(OSError):  # `execute` says why it has died
+            self.connection.send((log, os.environ | WORKER_ENVIRONMENT))
 
     def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
         """Yield the worker's results.
@@ -53,6 +62,41 @@ class Worker(ChildProcess):
             raise WorkerDied(reason=self.cause_of_death()) from error
 
 
+class _Spares:
+    """Workers that are started ahead, as many as the last executor had. None has seen a model."""
+
+    def __init__(self) -> None:
+        self.ready: list[Worker] = []
+        self.n_wanted = self.nice = 0
+
+    def start(self) -> None:
+        self.ready += [
+            Worker(self.nice, USERS_MODELS) for _ in range(self.n_wanted - len(self.ready))
+        ]
+
+    def take(self, log: LogTarget | None) -> Worker:
+        while self.ready and (self.ready[-1].nice != self.nice or self.ready[-1].wait(0)):
+            self.ready.pop().close()
+        worker = self.ready.pop() if self.ready else Worker(self.nice)
+        worker.begin(log)
+        return worker
+
+
+_spares: ContextVar[_Spares] = ContextVar("spares")
+
+
+@contextlib.contextmanager
+def spare_workers() -> Iterator[Callable[[], None]]:
+    """Yield a function that starts the workers of the next experiment in this block."""
+    token = _spares.set(spares := _Spares())
+    try:
+        yield spares.start
+    finally:
+        _spares.reset(token)
+        for worker in spares.ready:
+            worker.close()
+
+
 class ProcessExecutor(WatchedExecutor):
     """Executes each batch in one of its worker processes, which are reused."""
 
@@ -65,7 +109,9 @@ class ProcessExecutor(WatchedExecutor):
             ServiceUnavailable: the system starts no process.
         """
         self.max_in_flight, self._n_workers = max_in_flight, n_workers
-        self._start = partial(Worker, nice, log)
+        spares = _spares.get(_Spares())
+        spares.n_wanted, spares.nice = n_workers, nice
+        self._start = partial(spares.take, log)
         self._is_closed = False
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()

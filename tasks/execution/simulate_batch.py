@@ -38,6 +38,7 @@ from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.failures import Failures
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -63,6 +64,7 @@ class BatchContext:
         pace: Pace | None = None,
         workload: Workload | None = None,
         isolation: IsolationCost | None = None,
+        failures: Failures | None = None,
     ) -> None:
         self.session = session
         self.writer = writer
@@ -70,6 +72,7 @@ class BatchContext:
         self.occupancy = occupancy
         self.pace = pace or Pace()
         self.isolation = isolation or IsolationCost(session.note)
+        self.failures = failures or Failures(session)
         self.steps = 0
         """Steps that were committed."""
         self.errors: dict[str, str] = {}
@@ -92,7 +95,7 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     `limits.attempts` deaths without progress, and the others finish. Runs that another command
     has finished or is simulating go to `context.shared` instead.
     """
-    log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
+    LOG.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch, context, log)
     n_deaths = 0
     waiting = deque(batch.specs)
@@ -108,7 +111,7 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
             log.warning("batch %d: %s", batch.index, text)
             context.session.listener.warn(text)
             time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
-    log.info("batch %d ends: %d runs", batch.index, len(batch.specs))
+    LOG.info("batch %d ends: %d runs", batch.index, len(batch.specs))
     return work.done
 
 
@@ -354,11 +357,12 @@ class _Work:
             self._specs[error.run_key],
             error.message,
         )
-        with about_run(spec):
-            LOG.error("run failed: %s", message)
         self._context.unfinished.keep_failure(claim, error, self._place)
         self._context.workload.end(spec, self._index)
         self._ledger.fail(claim, message)
+        with about_run(spec):
+            LOG.error("run failed: %s", message)
+        self._context.failures.tell(spec, message, self._log)
         self._context.errors[claim.run_key] = message
         execution = self.done.get(claim.run_key, Execution())
         if not execution.steps_executed:  # only a segment shows that it has not started over

@@ -1,6 +1,7 @@
 """A worker of `executor=processes`: simulates jobs and streams the results back.
 
-The driver sends lists of jobs. The worker sends each result, and `None` when the jobs are done.
+The driver sends its log and variables, and then lists of jobs. The worker sends each result, and
+`None` when the jobs are done.
 It waits while the socket is full, and exits as soon as the socket closes.
 Keep the imports few, so that workers stay small and start fast.
 """
@@ -13,21 +14,29 @@ import queue
 import sys
 import threading
 import traceback
+from importlib import import_module
 from multiprocessing.connection import Connection
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
-from quorumlab.tasks.monitoring.logs import LogTarget, open_log
+from quorumlab.tasks.monitoring.logs import open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 
 def main() -> None:
     """Serve the socket until the driver closes it."""
-    driver, (nice, *log) = from_parent()
+    driver, (nice, *modules) = from_parent()
     os.nice(int(nice))
-    with open_log(LogTarget.model_validate_json(log[0]) if log else None, is_worker=True):
+    for name in modules:
+        import_module(name)
+    try:
+        log, variables = driver.recv()
+    except (EOFError, OSError):  # the driver is gone
+        return
+    os.environ.update(variables)
+    with open_log(log, is_worker=True):
         _serve(driver)
 
 

@@ -10,6 +10,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.extensions import earlier_experiment
+from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -74,24 +75,36 @@ class Growth:
             return
         name, files = self._first.name, _changed_files(self._existing, self._config)
         raise ExperimentConflict(
-            f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}. "
-            + self._method.advice_on_conflict(name, has_other_files=bool(files))
+            f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}",
+            advice=self._method.advice_on_conflict(name, has_other_files=bool(files)),
         )
 
     def why_start_over(self) -> str | None:
         """Return why the stored experiment must make way for a new one, or None."""
         existing, config = self._existing, self._config
-        if existing.config["model"] != config.model:
-            return None
-        if existing.key != self.plan.key and (reason := self._why_outdated()):
+        is_same_model = existing.config["model"] == config.model
+        if is_same_model and existing.key != self.plan.key and (reason := self._why_outdated()):
             return reason
-        if self._conflicts and (config.experiment.keep_old or self._makes_way()):
+        if self._conflicts and (
+            config.experiment.keep_old or self._follows_failure() or self._makes_way()
+        ):
             return f"{existing.name} exists with different settings: {'; '.join(self._conflicts)}"
         return None
 
     @cached_property
     def _stored(self) -> tuple[ExperimentConfig, list[Point]]:
         return stored_points(self._existing)
+
+    def _follows_failure(self) -> bool:
+        """Return whether the experiment has failed, or has only stood in for this command that failed."""
+        existing, command = self._existing, self._config.output.command
+        if existing.state == State.FAILED:
+            return True
+        former = (
+            e for e in self._ledger.experiments() if e.environment.get(FORMER_NAME) == existing.name
+        )
+        last = next(former, existing)
+        return last.state == State.FAILED and command_of(last) == command != command_of(existing)
 
     def _makes_way(self) -> bool:
         before = method_of(self._stored[0])
@@ -140,6 +153,11 @@ class Growth:
         if not conflicts and before.simulation.steps > config.simulation.steps:
             return [f"it has {before.simulation.steps} steps already"]
         return conflicts or _lost_points(existing, before, points, self.plan)
+
+
+def command_of(experiment: Experiment) -> str | None:
+    """Return the command that has made an experiment, if it is known."""
+    return experiment.config.get("output", {}).get("command") or None
 
 
 def _upgrades(experiment: Experiment) -> str:
@@ -209,5 +227,5 @@ def _lost_points(
         )
     elif missing:
         differences = f" in {', '.join(sorted(keys))}" if keys else ""
-        conflicts.append(f"its points {', '.join(missing)} are missing or differ{differences}")
+        conflicts.append(f"its points {listed(missing)} are missing or differ{differences}")
     return conflicts

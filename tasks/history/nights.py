@@ -14,9 +14,8 @@ from typing import Any
 from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.analysis.regression import compare_versions
-from quorumlab.sim_core.analysis.results import collect_results, run_warnings, shared_units
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
@@ -24,11 +23,9 @@ from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_interface.provenance import Provenance
-from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.tasks.history.changes import Changes, changes_since
 from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.owner import owner_of
 
@@ -141,21 +138,18 @@ def judge_night(
     after = collect_results(ledger, name).records
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
     if (reference := _reference(workspace, ledger, study)) is not None:
-        units = shared_units(ledger, [name, reference])
-        shown = meanings_of(after).main(metric_names(after))
-        before = collect_results(ledger, reference, metrics=shown, units=units).records
+        changes = changes_since(ledger, reference, name, after, Question.of(config))
         found: dict[str, Any] = {"reference": reference}
-        if _runs(before) != _runs(after):
-            question = Question.of(config)
-            regression = compare_versions(before, after, question)
-            worse = regression.worse
-            ranked = sorted(regression.comparisons, key=lambda each: not each.is_finding)
+        if _runs(changes.before) != _runs(after):
+            regression, worse = changes.regression, changes.regression.worse
+            every = *regression.overall, *regression.comparisons
+            ranked = sorted(every, key=lambda each: not each.is_finding)
             found |= {
                 "status": Status.WORSE if worse else Status.PASSED,
-                "changes": tuple(_changes(ledger, reference, name, before, after)),
+                "changes": _causes(changes, after),
                 "worse": tuple(worse),
                 "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
-                "notes": tuple(dict.fromkeys([*night.notes, *units.warnings(), *regression.notes])),
+                "notes": tuple(dict.fromkeys([*night.notes, *changes.of_units, *regression.notes])),
             }
         night = night.model_copy(update=found)
     write_night(workspace, night)
@@ -242,44 +236,11 @@ def _runs(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
     return {(run.label, run.run_id, run.horizon) for run in records}
 
 
-def _changes(
-    ledger: Ledger,
-    reference: str,
-    name: str,
-    before: Sequence[RunRecord],
-    after: Sequence[RunRecord],
-) -> list[str]:
+def _causes(changes: Changes, after: Sequence[RunRecord]) -> tuple[str, ...]:
     """Return why two nights have different runs."""
-    old, new = find_experiment(ledger, reference), find_experiment(ledger, name)
-    provenance = Provenance.of(stored_model(new.config["model"]))
-    changes = provenance.changed_files(ledger.workspace, old.config, new.config)
-    if old.environment.get("model_version") != new.environment.get("model_version"):
-        changes.append("the installed model changed")
-    earlier, later = _settings(before), _settings(after)
-    for label in earlier | later:
-        if label not in earlier or label not in later:
-            changes.append(f"point {label} {'added' if label in later else 'removed'}")
-            continue
-        was, now = earlier[label], later[label]
-        keys = [
-            key
-            for key in was | now
-            if was.get(key) != now.get(key) and key not in provenance.version_keys
-        ]
-        changes += [shortened(f"{key} {was.get(key)} -> {now.get(key)}", 200) for key in keys]
-    return list(dict.fromkeys(changes)) or ["the model's data or libraries changed"]
-
-
-def _settings(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
-    last = {run.label: run for run in records}
-    given = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
-    return {
-        label: flatten(run.config)
-        | {
-            "simulation.steps": run.horizon,
-            "experiment.seed": None if run.seed_is_given else run.seed,
-            "experiment.seeds": given or None,
-            "replicates": run.replicate + 1,
-        }
-        for label, run in last.items()
-    }
+    partners = changes.regression.partners
+    kept, causes = {*partners.values()}, list(changes.causes)
+    causes += [f"point {run.label} removed" for run in changes.before if run.label not in kept]
+    causes += [f"point {run.label} added" for run in after if run.label not in partners]
+    causes += [f"point {was} renamed to {now}" for now, was in partners.items() if was != now]
+    return tuple(dict.fromkeys(causes)) or ("the model's data or libraries changed",)

@@ -11,6 +11,7 @@ from quorumlab.sim_core.ledger.keep_old import keep_old
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 
 
@@ -21,6 +22,8 @@ class RenamedExperiment:
     name: str
     """Its new name."""
     reason: str
+    is_expected: bool = False
+    """Whether the user has asked for it, or the experiment has failed."""
 
     def __str__(self) -> str:
         return f"{self.reason}, so the experiment starts over. Its earlier results are kept as {self.name}"
@@ -41,6 +44,9 @@ def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperimen
         if existing is None or not has_results(ledger, existing):
             return None
         reason = Growth(ledger, existing, plan, config).why_start_over()
-        return RenamedExperiment(keep_old(ledger, workspace, plan.name), reason) if reason else None
+        if reason is None:
+            return None
+        is_expected = config.experiment.keep_old or existing.state == State.FAILED
+        return RenamedExperiment(keep_old(ledger, workspace, plan.name), reason, is_expected)
     finally:
         ledger.dispose()

@@ -43,6 +43,7 @@ WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
 Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
+    "MLFLOW_SUPPRESS_PRINTING_URL_TO_STDOUT": "true",  # two lines for each run
     RETRIES: "3",  # the next command publishes anyway
     TIMEOUT: "30",
     "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # else it keeps writing to a deleted file

@@ -25,7 +25,7 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
-from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.creation import OWN_RUN
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
@@ -45,6 +45,7 @@ MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 OWN = "parameters."
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
+MAX_FRAMES, MAX_LINE = 3, 300
 MAX_NOTE = 4_000
 """Characters of a description, which leaves users some room in it."""
 
@@ -87,6 +88,11 @@ class Content:
         heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
         return content_hash([heads, for_json(shown)])
+
+    @property
+    def has_errors(self) -> bool:
+        """Whether its description says why a run has no result."""
+        return any(record.error for record in self.records)
 
     @property
     def is_finished(self) -> bool:
@@ -157,7 +163,7 @@ def contents_of(
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
             lacks_runs=index in incomplete,
-            note=_own_parameters(params[index]),
+            note=with_error(_own_parameters(params[index]), _first_error(records)),
         )
         for number, (index, records) in enumerate(shown)
     ]
@@ -215,6 +221,7 @@ def _replicate(
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
         parent=point.subject,
+        note=with_error("", _first_error([record])),
     )
 
 
@@ -249,6 +256,22 @@ def _own_parameters(params: Mapping[str, str]) -> str:
         f"{key.removeprefix(OWN)} = {value}" for key, value in params.items() if key.startswith(OWN)
     )
     return shortened(for_markdown(", ".join(own)), MAX_NOTE)
+
+
+def error_of_run(run_key: str, label: str, state: str, error: str) -> str:
+    """Say in Markdown why a run has no result, with the innermost lines of the model."""
+    first, *frames = error.split("\n")
+    lines = [first, *frames[-MAX_FRAMES:], f"run {run_key[:12]} ({label}): {state}"]
+    return "\n\n".join(for_markdown(shortened(without_logins(x.strip()), MAX_LINE)) for x in lines)
+
+
+def _first_error(records: Sequence[RunRecord]) -> str:
+    return next((error_of_run(r.run_id, r.label, r.state, r.error) for r in records if r.error), "")
+
+
+def with_error(note: str, error: str) -> str:
+    """Return a description that begins with an error, if there is one. MLflow shows only its start."""
+    return f"{error}\n\n{note}".strip()[:MAX_NOTE] if error else note
 
 
 def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
@@ -354,7 +377,11 @@ def describe_experiment(outcome: Outcome) -> str:
         text += f" {SPANS}" * outcome.conclusion.is_sample
     figure = outcome.figure
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
-    parts = [findings_in_markdown(outcome.conclusion, "**{}**", address), text]
+    parts = [
+        findings_in_markdown(outcome.conclusion, "**{}**", address),
+        text,
+        _first_error(outcome.results.records),
+    ]
     if comparison is not None:
         adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
         parts.append(f"All comparisons{adjusted}: `comparison.json`")

@@ -30,6 +30,9 @@ UNTITLED = "experiment"
 """The group of the built-in model, and in quorumlab 0.1 of all experiments without a study."""
 VIEW = "mlflow.sharedViewState."
 """Prefix of the tags of an MLflow experiment that keep its saved views."""
+DESCRIPTION, DESCRIPTION_PIXELS = "attributes.`Description`", 420
+LETTER_PIXELS, MARGIN_PIXELS = 7, 50
+"""MLflow would cut each heading right after `parameters.`."""
 LINK = "Points with their means: "
 
 
@@ -38,7 +41,7 @@ def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None =
 
     With an `owner`, runs that others have published under the same name do not count.
     """
-    title, *others = _groups(experiment)
+    title, *others = group_names(experiment)
     for other in others:
         found = client.get_experiment_by_name(other)
         runs = (
@@ -49,7 +52,8 @@ def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None =
     return title
 
 
-def _groups(experiment: Experiment) -> list[str]:
+def group_names(experiment: Experiment) -> list[str]:
+    """Return the name of an experiment's group, and any that an earlier release has given it."""
     config = experiment.config
     title = config.get("experiment", {}).get("title", UNTITLED)
     prefix = config.get("tracking", {}).get("prefix", "")
@@ -73,7 +77,7 @@ def follow_renames(
         if former is None or name not in (former, kept.name):
             continue
         keeper = replace(owner, experiment=kept) if owner else Owner(ledger, kept, ledger.workspace)
-        for group in filter(None, map(client.get_experiment_by_name, _groups(kept))):
+        for group in filter(None, map(client.get_experiment_by_name, group_names(kept))):
             runs = keeper.select(search_runs(client, group.experiment_id, EXPERIMENT, former))
             keeper.claim(client, runs)
             for run in runs:
@@ -102,10 +106,16 @@ def save_view(
     differing = [key for key in sorted(params) if len({p.params[key] for p in points}) > 1]
     differing.sort(key=lambda key: not key.startswith("parameters."))
     columns = [*(f"metrics.`{key}`" for key in shown), *(f"params.`{key}`" for key in differing)]
+    if any(point.has_errors for point in points):
+        columns.append(DESCRIPTION)
+    widths = {
+        column: LETTER_PIXELS * len(column.split("`")[1]) + MARGIN_PIXELS for column in columns
+    }
     wholes = (f"tags.`{KIND}` != '{kind}'" for kind in ("experiment", KINDS["experiment"]))
     state = {
         "selectedColumns": columns,
         "columnOrder": columns,
+        "columnWidths": widths | {DESCRIPTION: DESCRIPTION_PIXELS},
         "searchFilter": " AND ".join([runs_filter(name, owner.mark if owner else None), *wholes]),
         "orderByAsc": True,
     }

@@ -54,6 +54,7 @@ from quorumlab.tasks.mlflow.groups import (
     save_view,
 )
 from quorumlab.tasks.mlflow.owner import (
+    BEGAN,
     CONTENT,
     EXPERIMENT,
     FIRST_RELEASE,
@@ -315,7 +316,12 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
 
 
 def delete_published(
-    tracking: TrackingConfig, ledger: Ledger, experiment: Experiment, workspace: Path
+    tracking: TrackingConfig,
+    ledger: Ledger,
+    experiment: Experiment,
+    workspace: Path,
+    *,
+    is_for_good: bool = False,
 ) -> int:
     """Delete the MLflow runs of an experiment. Return how many of its name stay, as not its own.
 
@@ -338,8 +344,21 @@ def delete_published(
                 end_run(client, run)
             _delete(client, ours, workspace)
             delete_view(client, group, experiment.name, owner)
+            if is_for_good and owner.is_local:
+                _purge(client, group, owner)
             return len(named) - len(ours)
     return 0
+
+
+def _purge(client: MlflowClient, group: str, owner: Owner) -> None:
+    """Remove the rows of an experiment's deleted runs, as `mlflow gc` does for all."""
+    from mlflow.entities import ViewType
+
+    store = client._tracking_client.store  # noqa: SLF001
+    wanted = f"tags.`{BEGAN}` = '{owner.tags[BEGAN]}'"
+    while runs := client.search_runs([group], wanted, ViewType.DELETED_ONLY):
+        for run in runs:
+            store._hard_delete_run(run.info.run_id)  # noqa: SLF001
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import islice
@@ -11,10 +12,11 @@ from typing import Any
 from uuid import UUID
 
 from prefect.client.orchestration import SyncPrefectClient, get_client
-from prefect.client.schemas.filters import FlowFilter, FlowRunFilter
+from prefect.client.schemas.filters import ArtifactFilter, FlowFilter, FlowRunFilter
 from prefect.client.schemas.objects import FlowRun, StateType
 from prefect.client.schemas.sorting import FlowRunSort
 from prefect.context import FlowRunContext
+from prefect.exceptions import ObjectNotFound
 from prefect.states import AwaitingRetry, Cancelled, Completed, Crashed, Failed
 
 from quorumlab.sim_core.folders.workspace_identity import MARK, provide_identity, read_identity
@@ -163,3 +165,18 @@ def correct(record: Record, state: str) -> None:
                 client.set_flow_run_state(run, Crashed(message=REASON), force=True)
         if state == "scheduled":
             client.set_flow_run_state(outer, AwaitingRetry(message=REASON), force=True)
+
+
+def delete_flow_runs(ids: Sequence[str]) -> None:
+    """Delete flow runs with their artifacts. The server deletes their tasks and logs.
+
+    Raises:
+        httpx.HTTPError: the server does not answer.
+    """
+    wanted = ArtifactFilter.model_validate({"flow_run_id": {"any_": list(ids)}})
+    with get_client(sync_client=True) as client:
+        for artifact in client.read_artifacts(artifact_filter=wanted):
+            client.delete_artifact(artifact.id)
+        for run in ids:
+            with suppress(ObjectNotFound):  # the user was faster
+                client.delete_flow_run(UUID(run))

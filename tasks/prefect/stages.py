@@ -9,12 +9,15 @@ import logging
 from collections.abc import Callable
 from typing import Any
 
-from prefect import Task, get_run_logger, task
+from prefect import State, Task, get_run_logger, task
 from prefect.cache_policies import NO_CACHE
+from prefect.states import Failed
 
 from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.failures import BatchHasFailures
 from quorumlab.tasks.execution.orchestrator import P, Result
 from quorumlab.tasks.execution.simulate_batch import BatchContext, simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
@@ -26,6 +29,8 @@ from quorumlab.tasks.session import LOG
 from quorumlab.tasks.simulate import simulate as _simulate
 from quorumlab.tasks.validate import validate as _validate
 from quorumlab.tasks.write_results import write_results as _write_results
+
+STATE_LINES = ("Finished in state", "Task run failed with state")
 
 
 def _stage(name: str, function: Callable[P, Result]) -> Task[P, Result]:
@@ -66,10 +71,24 @@ def task_of(function: Callable[..., Any]) -> Task[..., Any]:
     cache_policy=NO_CACHE,
     persist_result=False,
 )
-def simulate_in_batch(index: int, batch: Batch, context: BatchContext) -> dict[str, Execution]:
-    """Execute a batch, see `simulate_batch`."""
+def simulate_in_batch(
+    index: int, batch: Batch, context: BatchContext
+) -> dict[str, Execution] | State[Any]:
+    """Execute a batch, see `simulate_batch`. If runs fail, the task fails with `BatchHasFailures`."""
     del index
-    return simulate_batch(batch, context, BothLogs(get_run_logger()))
+    done = simulate_batch(batch, context, BothLogs(get_run_logger()))
+    if not (errors := [context.errors[key] for key in done if key in context.errors]):
+        return done
+    message = f"{len(errors)} of {len(done)} runs failed: {errors[0]}"
+    return Failed(message=message, data=BatchHasFailures(done))
+
+
+def is_worth_reading(record: logging.LogRecord) -> bool:
+    """Refuse what Prefect logs of our tasks' states, and the tracebacks of errors that explain themselves."""
+    if record.exc_info and isinstance(record.exc_info[1], QuorumlabError):
+        return False
+    is_ours = getattr(record, "task_name", None) in {t.name for t in (*STAGES, simulate_in_batch)}
+    return not (is_ours and str(record.msg).startswith(STATE_LINES))
 
 
 class BothLogs(logging.LoggerAdapter[logging.Logger]):

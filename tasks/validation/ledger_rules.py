@@ -103,7 +103,7 @@ def _check_columns(
     with _source(reading_url(ledger.engine)) as source:
         for part in in_batches(runs):
             for table, judged in by_table.items():
-                if judged[0].rule.status != NOT_CHECKED:
+                if any(each.rule.status != NOT_CHECKED for each in judged):
                     query = rules.views[table].format(batch=f"({rules.batch(part)})")
                     asset = source.add_query_asset(f"{table} from run {part[0].id}", query)
                     batch = asset.add_batch_definition_whole_table("all").get_batch()

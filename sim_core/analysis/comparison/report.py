@@ -49,6 +49,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     Comparison,
     Verdict,
     needed,
+    to_settle,
     verdict_of,
 )
 from quorumlab.sim_core.analysis.courses import Course
@@ -145,6 +146,22 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
         sweep=sweep,
         is_sweep=sweep is not None and _is_sweep(sweep.layout, question),
+    )
+
+
+def compare_pairs(
+    runs: Sequence[RunRecord], places: Sequence[tuple[str, str, str]], question: Question
+) -> tuple[Comparison, ...]:
+    """Return one family of comparisons, each given by its point, its baseline and its metric."""
+    records, needed_metrics = per_draw(runs), {metric for *_, metric in places}
+    metrics = tuple(m for m in question.metrics if directed([m]).keys() <= needed_metrics)
+    labels = list(dict.fromkeys(record.label for record in records))
+    columns = {c.metric: c for c in _columns(records, labels, replace(question, metrics=metrics))}
+    found = [(columns[m], columns[m].evidence(label, baseline)) for label, baseline, m in places]
+    adjusted = holm([evidence.found.p for _, evidence in found])
+    n_tests = sum(p is not None for p in adjusted)
+    return tuple(
+        _judged(*each, p, n_tests, question) for each, p in zip(found, adjusted, strict=True)
     )
 
 
@@ -339,8 +356,11 @@ def _judged(
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
     plan = needed(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
-    if plan:  # it counts measurements
-        plan = round(plan * max(column.batch_sizes.get(label, 1) for label in evidence.labels))
+    settling = (
+        to_settle(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
+    )
+    runs_per_value = max(column.batch_sizes.get(label, 1) for label in evidence.labels)
+    plan, settling = (n and round(n * runs_per_value) for n in (plan, settling))
     shown = int(np.sign(found.difference or 0.0)) if verdict in FINDINGS else 0
     is_explained = verdict in (Verdict.INCOMPLETE, Verdict.UNDEFINED)
     return Comparison(
@@ -358,6 +378,7 @@ def _judged(
         column.when,
         None if is_explained else column.crossing(evidence, shown),
         is_shifted=is_shifted,
+        replicates_to_settle=settling,
     )
 
 

@@ -136,6 +136,8 @@ class Comparison:
     alpha: float = 0.05
     is_shifted: bool = False
     """See `Column.is_shifted`."""
+    replicates_to_settle: int | None = None
+    """See `to_settle`."""
 
     @property
     def caution(self) -> str:
@@ -339,6 +341,8 @@ class Comparison:
         found = self.found
         if found.p is None:
             return "each point needs at least two replicates"
+        if (n := self.replicates_to_settle) is not None:
+            return f"about {round_up(n):,} replicates would settle a difference of this size"
         if self.smallest_effect is None:
             return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
         if self.replicates_needed is None:
@@ -437,6 +441,15 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
     if found.sd == 0:  # differences that never vary are tested by their sign
         return math.ceil(1 + math.log2(1 / level))
     return replicates_needed(smallest, found.sd, alpha=level, is_paired=found.is_paired)
+
+
+def to_settle(found: Difference, smallest: float | None, alpha: float, n_tests: int) -> int | None:
+    """Return the replicates to confirm a relevant difference that only Holm's correction holds back."""
+    size = abs(found.difference or 0.0)
+    if not found.sd or found.p is None or found.p >= alpha or size <= (smallest or 0.0):
+        return None
+    n = needed(found, size, alpha, n_tests)
+    return n and max(n, found.n + 1)
 
 
 def round_up(n: int) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -15,11 +16,24 @@ from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED
-from quorumlab.tasks.mlflow.additions import NAME, NOTE, SHOWN_BY, additions_to, record_of
+from quorumlab.tasks.mlflow.additions import (
+    NAME,
+    NOTE,
+    SHOWN_BY,
+    additions_to,
+    record_of,
+    tags_to_update,
+)
 from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
 from quorumlab.tasks.mlflow.completion import KINDS, MEAN, PLANNED, LiveRuns, counts, is_live
-from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, outline_of_point, outline_of_whole
+from quorumlab.tasks.mlflow.content import (
+    MAX_POINTS,
+    Content,
+    outline_of_point,
+    outline_of_whole,
+    with_error,
+)
 from quorumlab.tasks.mlflow.creation import end_run
 from quorumlab.tasks.mlflow.groups import follow_renames, group_of, save_view
 from quorumlab.tasks.mlflow.live.tally import Tally
@@ -58,6 +72,8 @@ class Display:
         self._waiting: dict[int, None] = {}
         """The points in which runs have ended since they were sent, in that order."""
         self._columns: list[str] = []
+        self._explained: set[str] = set()
+        """The runs whose description has an error."""
 
     def update(self, changed: Iterable[str], n_planned: int) -> None:
         """Read the runs with these keys, and send the experiment's counts and some of its points.
@@ -95,7 +111,7 @@ class Display:
         return means | counts(point.states) if any(point.states[each] for each in ENDED) else {}
 
     def _next_points(self) -> list[int]:
-        """Return the points with new results first, and then those that MLflow lacks."""
+        """Return the points with a new error or new results first, and then those that MLflow lacks."""
         points = self._tally.points
         shown = {
             index: point
@@ -104,6 +120,8 @@ class Display:
         }
         self._waiting = {index: None for index in self._waiting if index in shown}
         due = list(self._waiting | {index: None for index in shown if index not in self._sent})
+        explained = {index for index, run in self._runs.items() if run.run_id in self._explained}
+        due.sort(key=lambda index: index in explained or not points[index].error)
         return sorted(due[: POINTS_AT_ONCE if self._sent else POINTS_AT_FIRST])
 
     def _look(self, client: MlflowClient) -> _Place:
@@ -148,8 +166,26 @@ class Display:
         client.log_batch(
             run.run_id, [Metric(*value, now, step) for value in values.items()], params
         )
+        points = self._tally.points.values() if index == WHOLE else [self._tally.points[index]]
+        error = next((point.error for point in points if point.error), "")
+        if error and run.run_id not in self._explained:
+            self._explain(client, place, run.run_id, self._outline(index), error)
         self._runs[index], self._sent[index] = run, values
         self._waiting.pop(index, None)
+
+    def _explain(
+        self, client: MlflowClient, place: _Place, run: str, content: Content, error: str
+    ) -> None:
+        """Put an error at the start of a run's description. A point's name also says that it fails."""
+        from mlflow.entities import RunTag
+
+        name = f"{content.name} (failing)" if content.kind == "point" else content.name
+        wanted = self._tags(
+            place, replace(content, name=name, note=with_error(content.note, error))
+        )
+        tags = tags_to_update(client.get_run(run), wanted)
+        client.log_batch(run, tags=[RunTag(*tag) for tag in tags.items()])
+        self._explained.add(run)
 
     def _open(self, client: MlflowClient, place: _Place, content: Content) -> RunInfo:
         """Continue the live run that an earlier command has left, or create one."""
@@ -157,6 +193,11 @@ class Display:
             client.set_tag(run.info.run_id, SHOWN_BY, self._reminder.name)
             client.update_run(run.info.run_id, "RUNNING")
             return run.info
+        return client.create_run(
+            place.group, tags=self._tags(place, content), run_name=content.name
+        ).info
+
+    def _tags(self, place: _Place, content: Content) -> dict[str, str]:
         tags = {
             **place.owner.tags,
             SHOWN_BY: self._reminder.name,
@@ -166,8 +207,7 @@ class Display:
             NAME: content.name,
             NOTE: content.note,
         }
-        tags |= record_of(tags, content.params, (), {})
-        return client.create_run(place.group, tags=tags, run_name=content.name).info
+        return tags | record_of(tags, content.params, (), {})
 
 
 def end_runs(ledger: Ledger, file: Path) -> None:

@@ -17,7 +17,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, from_json
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.escaping import mlflow_keys
-from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES
+from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES, error_of_run
 from quorumlab.tasks.mlflow.curves import BOUNDS
 
 
@@ -31,6 +31,8 @@ class PointTally:
     n_values: Counter[str] = field(default_factory=Counter)
     is_published: bool = True
     """Whether MLflow has its final result already."""
+    error: str = ""
+    """Why the first of its runs has failed, in Markdown."""
 
     def add(self, record: RunRecord) -> None:
         """Add a finished run to the means."""
@@ -91,6 +93,8 @@ class Tally:
             states[row.state] += 1
             if before is not None:
                 states[before] -= 1
+        if row.error and not point.error:
+            point.error = error_of_run(row.run_key, point.first.label, row.state, row.error)
         point.is_published &= row.published and row.has_result
         self._state_of[row.run_key] = row.state
 

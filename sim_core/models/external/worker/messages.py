@@ -93,6 +93,7 @@ class Description(TypedDict, total=False):
     fields: list[str]  # in the braces of a command
     may_be_started: bool  # a script that is a command too
     words: list[str]  # the names in its code
+    docstrings: list[str]
     seed_words: list[str]
     known: Values
     opened: Values

@@ -13,7 +13,7 @@ from typing import Any, NoReturn
 
 from . import forking
 from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
-from .calling.arguments import describe, parameters_of
+from .calling.arguments import describe, docstrings_of, parameters_of
 from .calling.facts import facts_of
 from .calling.loading import (
     ImportedTwice,
@@ -109,6 +109,7 @@ class PythonModel:
             "obstacle_to_fork": obstacle,
             "is_fork_unchecked": not forking.has_proc(),
             "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
+            "docstrings": docstrings_of(factory, *facts["signatures"]),
             "words": words_in(trees),
             "seed_words": names_used_as_seeds(trees),
             "libraries": library_versions(),

@@ -55,6 +55,8 @@ def main(target: str, mode: str = "") -> None:
     responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    if not os.environ.get("PYTHONBREAKPOINT"):
+        sys.breakpointhook = refuse_breakpoint
     share_position()
     import_from_copy()
     opened.install()
@@ -74,6 +76,11 @@ def main(target: str, mode: str = "") -> None:
         else:
             model.expect(request)
             isolate(model, request, responses, prepare_forks())
+
+
+def refuse_breakpoint(*_: object, **__: object) -> NoReturn:
+    """Stand in for the debugger, which would find no terminal."""
+    raise RuntimeError("breakpoint() stops only under quorumlab replay RUN --pdb")
 
 
 def prepare_forks() -> Files:

@@ -151,7 +151,7 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
         if _is_object(kind) and depth < MAX_DEPTH:
             nested = found["objects"][name] = describe(parameters_of(kind), depth + 1)
             nested["others"] += _settable(kind if each.default in (None, EMPTY) else each.default)
-            nested["is_optional"] = each.default is None
+            nested.update(is_optional=each.default is None, docstrings=docstrings_of(kind))
         if each.default is EMPTY:
             found["needed"].append(name)
         elif is_plain(each.default):
@@ -159,6 +159,12 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
         else:
             found["others"].append(name)
     return found
+
+
+def docstrings_of(factory: Any, *methods: str) -> list[str]:
+    """Return the texts that may describe the parameters of a function or class."""
+    parts = (getattr(factory, name, factory) for name in ("__init__", *methods))
+    return [inspect.getdoc(each) or "" for each in (factory, *parts)]
 
 
 def _is_unlike_a_seed(default: Any, annotated: Any) -> bool:

@@ -1,0 +1,88 @@
+"""The table of `quorumlab status`: a row for each experiment."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from rich.box import SIMPLE_HEAD
+from rich.console import Console
+from rich.table import Table
+
+from quorumlab.sim_core.ledger.access import state_of
+from quorumlab.sim_core.ledger.resume_steps import kept_steps
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.report.origin import date_of, source_of
+
+HEADINGS = (
+    "experiment",
+    "state",
+    "points",
+    "runs",
+    "finished",
+    "steps done",
+    "date",
+    "model",
+    "commit",
+    "last run",
+    "swept",
+)
+OPTIONAL = ("steps done", "date", "commit", "points", "model")
+"""What a narrow terminal leaves out, in this order."""
+UNLIMITED, MAX_SWEPT, MAX_VALUES = 1_000, 80, 3
+
+
+def show_list(ledger: Ledger, console: Console) -> None:
+    """Print all experiments, the latest first. In a pipe, each has one line with all columns."""
+    table = Table(box=SIMPLE_HEAD, pad_edge=False, collapse_padding=True)
+    for heading in HEADINGS:
+        table.add_column(heading, no_wrap=heading not in ("experiment", "swept"), overflow="fold")
+    for experiment in ledger.experiments():
+        table.add_row(*(for_terminal(str(cell)) for cell in _cells(ledger, experiment)))
+    console.width = max(console.width, 80 if console.is_terminal else UNLIMITED)
+    for heading in OPTIONAL:
+        if (
+            console.measure(table, options=console.options.update_width(UNLIMITED)).maximum
+            > console.width
+        ):
+            table.columns = [column for column in table.columns if column.header != heading]
+    console.print(table)
+
+
+def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
+    rows, source = ledger.runs_of(experiment.name), source_of(experiment, ledger.workspace)
+    return (
+        experiment.name,
+        state_of(ledger, experiment),
+        len(experiment.points),
+        len(rows),
+        sum(row.is_finished for row in rows),
+        f"{sum(kept_steps(ledger, rows).values()):,} of {sum(row.horizon for row in rows):,}",
+        date_of(experiment),
+        source.short_name,
+        (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes,
+        time.strftime("%b %d %H:%M", time.localtime(min(experiment.updated_at, 2e11))),
+        _swept(experiment),
+    )
+
+
+def _swept(experiment: Experiment) -> str:
+    values: dict[str, dict[str, Any]] = {}
+    for point in experiment.points:
+        for key, value in point["values"].items():
+            values.setdefault(key.removeprefix("parameters."), {})[str(value)] = value
+    return (
+        shortened(" ".join(f"{key}={_levels(own)}" for key, own in values.items()), MAX_SWEPT)
+        or "-"
+    )
+
+
+def _levels(values: dict[str, Any]) -> str:
+    if len(values) <= MAX_VALUES:
+        return ",".join(values)
+    if all(type(value) in (int, float) for value in values.values()):
+        return f"{min(values.values()):g}..{max(values.values()):g}"
+    return ",".join([*values][:MAX_VALUES]) + ",..."

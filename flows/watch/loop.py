@@ -1,0 +1,189 @@
+"""The rounds of `run --watch`. Each is an ordinary experiment, in a process that keeps its imports."""
+
+from __future__ import annotations
+
+import gc
+import os
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.commands.run import keeping_old, launch_study
+from quorumlab.flows.config.search_path import in_project, noting_files
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.flows.watch.inputs import SOURCES, Inputs, plugin_files
+from quorumlab.flows.watch.made import MadeExperiments
+from quorumlab.flows.watch.saves import COST, Saves
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed, UserError
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.store import forget_held
+from quorumlab.tasks.execution.process_executor import spare_workers
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import Session
+
+Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
+OPENING = (
+    "--watch runs again after each save. Of its experiments, it keeps the first and the last two."
+)
+STORES_EVENTS = "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_ENABLED"
+
+
+class Saved(Interrupted):
+    """A file was saved, so the answer of this round would be out of date."""
+
+
+class _Round(Terminal):
+    """Shows one round, and stops it if a file is saved before its answer."""
+
+    def __init__(self, console: Console, saves: Saves, inputs: Inputs, told: set[str]) -> None:
+        super().__init__(console, explains=not told)
+        self.session: Session | None = None
+        self.flow_run: str | None = None
+        self.has_answer, self.notes = False, set[str]()
+        self._saves, self._inputs, self._told = saves, inputs, told
+        self._is_current, self._next_look = False, 0.0
+
+    def note(self, text: str) -> None:
+        if text not in self._told:  # such as how the model is called
+            super().note(text)
+        self.notes.add(text)
+
+    def registered(self, session: Session) -> None:
+        self.session = session
+        if session.config.orchestrator.kind == "prefect":
+            from prefect.runtime import flow_run
+
+            self.flow_run = flow_run.id
+        super().registered(session)
+
+    def provisional(self, table: Callable[[], ReportTable | None]) -> None:
+        if (began := time.monotonic()) >= self._next_look:
+            self.expect_no_save()
+            self._next_look = began + (time.monotonic() - began) / COST
+        super().provisional(table)
+
+    def changed(self, found: Findings, session: Session) -> None:
+        self._expect_current()
+        super().changed(found, session)
+
+    def compared(self, outcome: Outcome) -> None:
+        self._expect_current()
+        self.has_answer = bool(outcome.counts[State.FINISHED])
+        super().compared(outcome)
+
+    def expect_no_save(self) -> None:
+        if saved := self._saves.saved(self._inputs.is_output):
+            self._inputs.count_restart(saved)
+            raise Saved(f"stopped, because {_named(saved)} was saved")
+
+    def _expect_current(self) -> None:
+        if self.session is not None and not self._is_current:
+            self._inputs.read_runs(self.session.ledger.runs_of(self.session.name))
+            self._saves.watch(self._inputs.places)
+            self.expect_no_save()
+            self._inputs.count_restart([])
+            self._is_current = True
+
+
+class Watch:
+    """Runs an experiment, and again after each save."""
+
+    def __init__(self, compose: Compose, console: Console) -> None:
+        self._compose, self._console = compose, console
+        self._saves, self._inputs, self._made = Saves(), Inputs(), MadeExperiments()
+        self._told: set[str] = set()
+
+    def run(self) -> None:
+        """Go on until Ctrl-C.
+
+        Raises:
+            UserError: a plug-in was saved.
+        """
+        os.environ.setdefault(STORES_EVENTS, "false")  # they cannot be deleted with their flow run
+        self._console.print(OPENING, style="dim")
+        try:
+            with spare_workers() as start_workers:
+                while True:
+                    is_over = self._round()
+                    start_workers()
+                    if is_over:
+                        self._made.thin_out(self._console)
+                        gc.collect()
+                        self._console.print("waiting for a save; Ctrl-C ends", style="dim")
+                    try:
+                        self._announce(self._saves.wait())
+                    except KeyboardInterrupt:
+                        return
+        finally:
+            if names := self._made.names():
+                self._console.print(for_terminal(f"kept: {', '.join(names)}"))
+
+    def _announce(self, saved: list[Path]) -> None:
+        if plugins := sorted(plugin_files().intersection(saved)):
+            raise UserError(
+                f"{_named(plugins)} is part of a plug-in, which --watch cannot load again. Repeat the command"
+            )
+        self._console.print()
+        self._console.rule(
+            for_terminal(f"{time.strftime('%X')} saved: {_named(saved)}"), align="left"
+        )
+
+    def _round(self) -> bool:
+        """Run the experiment, and return whether that has come to an end, good or bad."""
+        self._saves.begin()
+        self._made.begin_round()
+        forget_held()
+        shown = _Round(self._console, self._saves, self._inputs, self._told)
+        try:
+            self._launch(shown)
+        except Saved:
+            return False
+        except QuorumlabError as error:
+            self._wait_out(error)
+        finally:
+            self._told = shown.notes or self._told
+            if (session := shown.session) is not None:
+                self._made.add(
+                    session.workspace.folder,
+                    session.name,
+                    shown.flow_run,
+                    has_answer=shown.has_answer,
+                )
+        return True
+
+    def _launch(self, shown: _Round) -> None:
+        with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
+            config, points = self._compose()
+        self._inputs.read_settings(config, points)
+        self._saves.watch(self._inputs.places)
+        shown.expect_no_save()
+        _, failure = launch_study(keeping_old(config), points, terminal=shown)
+        if failure is not None:
+            raise failure
+
+    def _wait_out(self, error: QuorumlabError) -> None:
+        """Show an error, and watch the whole project, since any file may mend it."""
+        label = "failed" if isinstance(error, RunFailed) else "error"
+        print(f"quorumlab: {label}: {error}", file=sys.stderr, flush=True)
+        known = self._saves.saved(self._inputs.is_output)
+        beside_code = {path.parent for path in self._inputs.of_settings if path.suffix == ".py"}
+        self._saves.watch({project_folder(), *beside_code, *self._inputs.places})
+        self._saves.saved(
+            lambda path: (
+                path not in known and (path.suffix not in SOURCES or self._inputs.is_output(path))
+            )
+        )
+
+
+def _named(files: list[Path]) -> str:
+    return listed(list(map(in_project, files)))

@@ -1,0 +1,76 @@
+"""Notice saved files by their sizes and times. A save counts from the start of a round on."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+
+from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
+from quorumlab.sim_core.versions.freeze import NO_INPUTS
+from quorumlab.sim_core.versions.written import is_redirected_output
+
+POLL_SECONDS, COST = 0.1, 0.05
+"""The least time between two looks, and the share of the time that they may take."""
+Stamp = tuple[int, int, int]
+
+
+class Saves:
+    """Watches files, folders and patterns. One that is named late still shows an earlier save."""
+
+    def __init__(self) -> None:
+        self._places: set[Path] = set()
+        self._stamps: dict[Path, Stamp] = {}
+        self._since = time.time_ns()
+
+    def begin(self) -> None:
+        """Take the files as they are now."""
+        self._since = time.time_ns()
+        self._stamps = {path: _stamp(found) for path, found in self._files()}
+
+    def watch(self, places: Iterable[Path]) -> None:
+        """Watch these places instead of the earlier ones."""
+        self._places = set(places)
+        present = dict(self._files())
+        self._stamps = {p: s for p, s in self._stamps.items() if p in present or p in self._places}
+
+    def saved(self, ignore: Callable[[Path], bool] = lambda _: False) -> list[Path]:
+        """Return the files that were saved or removed. A change that is ignored stays so."""
+        present, now = dict(self._files()), time.time_ns()
+        saved = list(self._stamps.keys() - present)
+        for path, found in present.items():
+            if path in self._stamps:
+                is_saved = _stamp(found) != self._stamps[path]
+            else:
+                is_saved = self._since <= found.st_ctime_ns <= now
+            if is_saved and not (is_redirected_output(path) or ignore(path)):
+                saved.append(path)
+            else:
+                self._stamps[path] = _stamp(found)
+        return sorted(saved)
+
+    def wait(self) -> list[Path]:
+        """Return the saved files, once there are some and they have stopped changing."""
+        earlier = None
+        while True:
+            began = time.thread_time()
+            saved = self.saved()
+            state = {path: _stamp(found) for path, found in self._files()} if saved else None
+            if saved and state == earlier:
+                return saved
+            earlier = state
+            time.sleep(min(2.0, max(POLL_SECONDS, (time.thread_time() - began) / COST)))
+
+    def _files(self) -> Iterator[tuple[Path, os.stat_result]]:
+        for place in self._places:
+            for path in [place] if os.path.isfile(place) else islice(files_at(place), MAX_FILES):  # noqa: PTH113 - it may be unreadable
+                if path == place or not NO_INPUTS.match_file(path.name.lower()):
+                    with suppress(FileNotFoundError):  # an editor is replacing it
+                        yield path, path.stat()
+
+
+def _stamp(found: os.stat_result) -> Stamp:
+    return found.st_ino, found.st_size, found.st_mtime_ns

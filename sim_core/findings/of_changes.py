@@ -1,0 +1,208 @@
+"""What an edit has done to the results, point by point."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.factors import points_of
+from quorumlab.sim_core.analysis.comparison.formatting import (
+    distinct,
+    number_format,
+    percent,
+    probability,
+    some,
+)
+from quorumlab.sim_core.analysis.comparison.pairing import LOST
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
+from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
+from quorumlab.sim_core.analysis.measurements import is_measured
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.regression import Regression, defined
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_points import FEW_ROWS, MARKS
+from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.runs.run_row import State
+
+MAX_METRICS = 4
+UNSURE = {
+    Verdict.UNTESTED: "differs from before {}, and cannot be tested",
+    Verdict.INCOMPLETE: "differs from before {}, and missing values leave it inconclusive",
+    Verdict.UNDEFINED: "cannot be compared {}",
+    Verdict.TOO_FEW: "differs from before {}, but is inconclusive",
+    Verdict.NO_DIFFERENCE: "shows no relevant difference from before {}",
+}
+Runs = Sequence[RunRecord]
+
+
+def findings_of_changes(
+    heading: str, found: Regression, before: Runs, after: Runs, alpha: float
+) -> Findings:
+    """Return a statement on each metric that has moved. If none has, the heading says it all."""
+    by_metric: dict[str, list[Comparison]] = {}
+    for each in found.comparisons:
+        if (each.point, each.metric) in found.moved and each.verdict != Verdict.EQUAL:
+            by_metric.setdefault(each.metric, []).append(each)
+    shown = {c.metric for c in (*found.comparisons, *found.overall) if c.is_finding}
+    ranked = sorted(by_metric, key=lambda metric: metric not in shown)
+    statements = [s for m in ranked[:MAX_METRICS] for s in _of_metric(by_metric[m], found)]
+    if rest := [*ranked[MAX_METRICS:], *_moved_besides(found, by_metric, after)]:
+        statements.append(Statement(f"runs have other values of {some(rest)}; ask with --metric"))
+    n_points, gaps = len({c.point for c in found.comparisons}), list(_gaps(found, before, after))
+    if not statements:
+        scope = f" at the {n_points:,} point{'s' * (n_points > 1)} that both have" * bool(gaps)
+        heading += f". No result has moved{scope}" if n_points else ". No result can be compared"
+    moved = [each for metric in ranked for each in by_metric[metric]]
+    pairs = "Runs are paired by seed"
+    if not all(each.found.is_paired for each in moved):
+        pairs = "Points that share few seeds or none are compared as independent samples"
+    legend = (
+        f"{pairs}. ± is the {percent(1 - alpha)} margin, and p allows for all points and metrics."
+    )
+    is_many = len(moved) > FEW_ROWS
+    layout = layout_of(points_of([*found.partners], after)) if is_many else None
+    return Findings(
+        Answer(heading, (*statements, *map(Statement, gaps)), (legend,) * bool(moved), legend),
+        tables=[_table(moved, MAX_ROWS)] if moved else [],
+        short_tables=[_table(moved, FEW_ROWS)] if moved else [],
+        glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
+    )
+
+
+def _moved_besides(found: Regression, told: dict[str, list[Comparison]], runs: Runs) -> list[str]:
+    """Return the metrics that have moved without a verdict. Times always do."""
+    names = {name for _, name in found.moved} - told.keys()
+    return sorted(name for name in names if not is_measured(runs, name))
+
+
+def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[Statement]:
+    """Yield what is shown of a metric. If nothing is, say what is open."""
+    metric = moved[0].metric
+    n_points = sum(c.metric == metric for c in found.comparisons)
+    groups = {v: [c for c in moved if c.verdict == v] for v in (Verdict.WORSE, *MARKS, *UNSURE)}
+    verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
+    is_everywhere = sum(len(groups[verdict]) for verdict in verdicts) == len(moved)
+    overall = [c for c in found.overall if c.metric == metric and not is_everywhere]
+    for each in overall:
+        lead = f"{metric} is {each.verdict}"
+        text = f"{lead} than before on average over the points: {_figures(each)}"
+        yield Statement(text, each.caution, lead, each.verdict, aside=_size(each))
+    for verdict in verdicts:
+        lead, (where, largest) = f"{metric} is {verdict}", _largest(groups[verdict], n_points)
+        text = f"{lead} than before {where}{_example(groups[verdict], largest)}"
+        if n_open := len(groups[Verdict.TOO_FEW]) * (verdict == verdicts[-1]):
+            text += f". It is inconclusive at {n_open:,} more"
+        yield Statement(text, largest.caution, lead, verdict, aside=_size(largest))
+    for verdict in filter(groups.get, UNSURE):
+        if verdict in (Verdict.TOO_FEW, Verdict.NO_DIFFERENCE) and (verdicts or overall):
+            continue
+        where, largest = _largest(groups[verdict], n_points)
+        text = f"{metric} {UNSURE[verdict].format(where)}{_example(groups[verdict], largest)}"
+        yield Statement(
+            text + f"; {largest.advice}" * (verdict == Verdict.TOO_FEW), largest.caution
+        )
+        verdicts.append(verdict)
+
+
+def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Comparison]:
+    """Return where a verdict holds, and the largest of its changes."""
+    largest = max(group, key=lambda each: abs(each.found.difference or 0.0))
+    if len(group) == 1:
+        return f"at {largest.point}", largest
+    if len(group) < n_points:
+        return f"at {len(group):,} of {n_points:,} points", largest
+    return "at both points" if n_points == 2 else f"at all {n_points:,} points", largest
+
+
+def _example(group: Sequence[Comparison], largest: Comparison) -> str:
+    return f"; most at {largest.point}" * (len(group) > 1) + f": {_figures(largest)}"
+
+
+def _means(each: Comparison) -> list[str]:
+    means = each.found.baseline_mean, each.found.mean
+    return distinct([math.nan if mean is None else mean for mean in means])
+
+
+def _evidence(each: Comparison) -> str:
+    if each.is_fact:
+        return "in every run"
+    return "not tested" if each.p_adjusted is None else probability(each.p_adjusted)
+
+
+def _size(each: Comparison) -> str:
+    return f"{each.amount}, {_evidence(each)}"
+
+
+def _figures(each: Comparison) -> str:
+    was, now = _means(each)
+    return f"from {was} to {now} {each.meaning.unit}".rstrip() + f" ({_size(each)})"
+
+
+def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
+    """Say what only one of the two has: results, points and metrics."""
+    old = {(run.label, run.pairing): run.state for run in before}
+    states = [(r, old.get((found.partners.get(r.label, ""), r.pairing))) for r in after]
+    changed = {
+        "now fail": [r.label for r, was in states if r.state in LOST and was == State.FINISHED],
+        "no longer fail": [
+            r.label for r, was in states if r.state == State.FINISHED and was in LOST
+        ],
+    }
+    for what, labels in changed.items():
+        if n := len(labels):
+            yield f"{n:,} run{'s' * (n > 1)} {what}{'s' * (n == 1)}, at {some([*dict.fromkeys(labels)])}"
+    had, has, kept = defined(before), defined(after), {*found.partners.values()}
+    if found.lost and not changed["now fail"] and had <= has:
+        yield found.lost[0] + f", and {len(found.lost) - 1:,} more" * (len(found.lost) > 1)
+    alone = {
+        "new points": [run.label for run in after if run.label not in found.partners],
+        "points that are gone": [run.label for run in before if run.label not in kept],
+        "new metrics": sorted(has - had) if had else [],
+        "metrics that are gone": sorted(had - has) if has else [],
+    }
+    if parts := [f"{k}: {some([*dict.fromkeys(names)])}" for k, names in alone.items() if names]:
+        yield "; ".join(parts)
+
+
+def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
+    rows = [
+        Row(
+            c.point,
+            [c.metric, *_means(c), c.amount, _evidence(c), _word(c)],
+            MARKS[c.verdict][1] if c.is_finding else "",
+        )
+        for c in most_significant(moved, n_rows)
+    ]
+    heads = "point", "metric", "before", "now", "change", "p", "verdict"
+    few = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
+    return ReportTable(
+        "Changes", heads, rows, few * (len(moved) > n_rows), optional=("before", "p")
+    )
+
+
+def _word(each: Comparison) -> str:
+    word = "inconclusive" if each.verdict == Verdict.TOO_FEW else str(each.verdict)
+    return word + " (caution)" * bool(each.caution and each.is_finding)
+
+
+def _is_plane(layout: Layout) -> bool:
+    return layout.is_grid and len(layout.factors) == 2
+
+
+def _map(layout: Layout, found: Regression, metric: str) -> ReportTable:
+    """Return the changes of a metric over two factors."""
+    (down, across), own = (
+        layout.factors,
+        {c.point: c for c in found.comparisons if c.metric == metric},
+    )
+    form = number_format([0.0, *(c.found.difference or 0.0 for c in own.values())])
+    values = [[math.nan] * len(across.levels) for _ in down.levels]
+    texts = [["-"] * len(across.levels) for _ in down.levels]
+    for label, (row, column) in zip(layout.labels, layout.codes, strict=True):
+        if label in own and (change := own[label].found.difference) is not None:
+            values[row][column] = change
+            texts[row][column] = "*" * own[label].is_finding + f"{change:+z{form}}"
+    rows = [Row(down.text(v), texts[k], values=values[k]) for k, v in enumerate(down.levels)]
+    title = f"Change of {metric}, with a column for each {across.name} (* more than chance)"
+    return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)

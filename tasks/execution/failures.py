@@ -1,0 +1,59 @@
+"""Tell of failed runs when they happen: the point, the error, and the way to the debugger."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import threading
+from pathlib import Path
+
+from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.ledger.row_checks import label_of
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.session import Session
+
+MAX_TOLD = 10
+
+
+class BatchHasFailures(Exception):
+    """The result of a batch with failed runs, for an orchestrator that shows it as failed."""
+
+    def __init__(self, done: dict[str, Execution]) -> None:
+        super().__init__("a batch has failed runs")
+        self.done = done
+
+
+class Failures:
+    """Tells each of the first different errors once."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self._told, self._lock = session, set[str](), threading.Lock()
+
+    def tell(self, spec: RunSpec, error: str, log: Log) -> None:
+        """Send an error to a log and to the listener, if it is a new one."""
+        session, first_line = self._session, error.partition("\n")[0]
+        with self._lock:
+            if first_line in self._told or len(self._told) >= MAX_TOLD:
+                return
+            self._told.add(first_line)
+        (row,) = session.ledger.runs_of(session.name, keys=[spec.run_key])
+        text = f"run {spec.run_key[:12]} ({label_of(session.experiment(), row)}) failed: {error}"
+        if can_debug(spec.config):
+            text += f"\nTo debug it: {debug_command(spec.run_key, session.workspace.folder)}"
+        log.error("%s", text)
+        session.listener.failed(text)
+
+
+def can_debug(settings: object) -> bool:
+    """Return whether these are the settings of a user's model that runs in Python."""
+    binding = getattr(settings, "binding", None)
+    return binding is not None and binding.kind not in ("command", "program")
+
+
+def debug_command(run_key: str, workspace: Path) -> str:
+    """Return the command that opens the debugger at a run's failure."""
+    folder = os.path.relpath(workspace)
+    return f"quorumlab replay {run_key[:12]} --pdb" + f" --workspace {shlex.quote(folder)}" * (
+        folder != "workspace"
+    )

@@ -1,0 +1,85 @@
+"""What has changed between two experiments: in their files and settings, and in their results."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.regression import Regression, compare_versions
+from quorumlab.sim_core.analysis.results import collect_results, shared_units
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_changes import findings_of_changes
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.messages import shortened
+
+
+class Changes(NamedTuple):
+    """An experiment against an earlier one."""
+
+    causes: list[str]
+    """The files, libraries and settings that differ."""
+    regression: Regression
+    findings: Findings
+    before: Sequence[RunRecord]
+    of_units: list[str]
+    """Warnings about metrics whose unit has changed."""
+
+
+def changes_since(
+    ledger: Ledger, old: str, new: str, after: Sequence[RunRecord], question: Question
+) -> Changes:
+    """Compare the runs of an experiment with those of an old one, in today's units and metrics."""
+    units, meanings = shared_units(ledger, [new, old]), meanings_of(after)
+    asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
+    before = collect_results(ledger, old, metrics=asked, units=units).records
+    found = compare_versions(before, after, question)
+    causes = [*_files(ledger, old, new), *_settings(before, after, found.partners)]
+    heading = f"{new} against {old}: {some(causes) if causes else 'the same files and settings'}"
+    findings = findings_of_changes(heading, found, before, after, question.alpha)
+    of_units = list(units.warnings())
+    answer = replace(findings.answer, notes=(*findings.answer.notes, *of_units))
+    return Changes(causes, found, replace(findings, answer=answer), before, of_units)
+
+
+def _files(ledger: Ledger, *names: str) -> list[str]:
+    old, new = (find_experiment(ledger, name) for name in names)
+    provenance = Provenance.of(stored_model(new.config["model"]))
+    changes = provenance.changed_files(ledger.workspace, old.config, new.config)
+    if old.environment.get("model_version") != new.environment.get("model_version"):
+        changes.append("the installed model changed")
+    return changes
+
+
+def _settings(
+    before: Sequence[RunRecord], after: Sequence[RunRecord], partners: Mapping[str, str]
+) -> list[str]:
+    earlier, later, changes = _by_label(before), _by_label(after), list[str]()
+    of_files = {*Provenance.of(stored_model(after[0].config["model"])).version_keys} - {"program"}
+    for label, old_label in partners.items():
+        was, now = earlier[old_label], later[label]
+        keys = [key for key in was | now if was.get(key) != now.get(key) and key not in of_files]
+        changes += [shortened(f"{key} {was.get(key)} -> {now.get(key)}", 200) for key in keys]
+    return list(dict.fromkeys(changes))
+
+
+def _by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
+    last = {run.label: run for run in records}
+    given = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
+    return {
+        label: flatten(run.config)
+        | {
+            "simulation.steps": run.horizon,
+            "experiment.seed": None if run.seed_is_given else run.seed,
+            "experiment.seeds": given or None,
+            "replicates": run.replicate + 1,
+        }
+        for label, run in last.items()
+    }
