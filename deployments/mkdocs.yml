@@ -109,6 +109,7 @@ nav:
       - guides/speed.md
   - Experiments:
       - guides/sweep.md
+      - guides/edit.md
       - guides/answers.md
       - guides/compare.md
       - guides/tables.md

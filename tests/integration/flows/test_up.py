@@ -21,6 +21,7 @@ import pytest
 from quorumlab.dashboard.components import links
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.services import processes
+from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import PATIENCE_SECONDS, call_prefect
 from tests.support.services.timed_project import TimedProject, files_with
 from tests.support.services.workspace_services import LATER, Services
@@ -83,11 +84,25 @@ def test_dashboard_listens_on_the_loopback_and_lets_no_foreign_page_in(services:
         "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
     }
     codes = []
-    for origin in (address, "http://evil.example"):
-        headers = {**upgrade, "Origin": origin}
+    foreign = {"Origin": "http://evil.example"}
+    for own in ({"Origin": address}, foreign, foreign | {"Host": "evil.example"}):
+        headers = upgrade | own
         with httpx.stream("GET", f"{address}/_stcore/stream", headers=headers) as reply:
             codes.append(reply.status_code)
-    assert codes == [httpx.codes.SWITCHING_PROTOCOLS, httpx.codes.FORBIDDEN]
+    assert codes == [httpx.codes.SWITCHING_PROTOCOLS, *[httpx.codes.FORBIDDEN] * 2]
+
+
+def test_another_project_cannot_take_over_a_running_worker(services, tmp_path, monkeypatch):
+    before = services.ask("GET", "work_pools/quorumlab").json()["description"], services.entries
+    monkeypatch.chdir(tmp_path)
+    with own_environment():
+        done = call("up", "--workspace", str(services.program.workspace))
+    assert done.code == 2
+    assert f"run the project in {services.program.folder}" in done.err
+    assert (
+        services.ask("GET", "work_pools/quorumlab").json()["description"],
+        services.entries,
+    ) == before
 
 
 def test_dashboard_answers_health_and_links_to_the_form(services: Services) -> None:

@@ -29,7 +29,7 @@ NOT_IMPORTED = {
 }
 PRIVATE_USE = {
     "hydra-core": "its file source, override parser and error texts in flows/config",
-    "mlflow": "the paths in its tables, its view tags, links and error texts in tasks/mlflow",
+    "mlflow": "the paths in its tables, its view tags, links, `_hard_delete_run` and error texts in tasks/mlflow",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/methods/search/sampler.py",
     "prefect": (

@@ -65,6 +65,14 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     page.goto(f"{dashboard.address}/?experiment=from-form")
     expect(dashboard.tile("Runs finished")).to_contain_text("10")
     assert dashboard.foreign == []
+    deployments = {
+        d["name"]: d["id"] for d in services.ask("POST", "deployments/filter", {}).json()
+    }
+    assert len(deployments) <= 10, "they fit Prefect's first page"
+    link = page.get_by_role("link", name="New experiment").get_attribute("href")
+    assert link.endswith(f"/{deployments['fishery']}/run")
+    name = services.ask("GET", f"flow_runs/{flow_run}").json()["name"]
+    assert "from-form: finished" in run(services.program, "status", name)
 
 
 def test_schedule_names_the_changed_file_and_what_got_worse(project, services):

@@ -1,0 +1,161 @@
+"""A day with a model: edit it, break it, debug it, mend it, and compare with yesterday."""
+
+import os
+import pty
+import re
+import sys
+from pathlib import Path
+
+import pandas as pd
+import pytest
+import yaml
+
+from quorumlab.flows.model_form import model_form
+from tests.support.commands.inline import QUICK, call
+from tests.support.commands.projects import attempt, write
+from tests.support.commands.warm import COMMAND, run_process
+
+MODEL = '''
+def simulate(staff=1, seed=0):
+    """Return the wait.
+
+    Args:
+        staff: People at the
+            counter.
+    """
+    delay = 0
+    return {"wait": 60 / staff + delay + seed}
+'''
+SWEEP = (
+    "-m",
+    "--model",
+    "model.py:simulate",
+    "experiment.seeds=[1,2,4]",
+    "experiment.replicates=3",
+    "metrics.wait=lower",
+    "check_seed=false",
+)
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"model.py": MODEL})
+
+
+def edit(old, new):
+    write({"model.py": Path("model.py").read_text().replace(old, new)})
+
+
+def sweep(staff, *more):
+    return attempt(*SWEEP, f"parameters.staff={staff}", *more)
+
+
+def typing(keys, *arguments):
+    """Return what a command prints when these keys are waiting in its input."""
+    reading, writing = os.pipe()
+    os.write(writing, keys.encode())
+    os.close(writing)
+    with os.fdopen(reading) as given:
+        return run_process([COMMAND, *arguments], stdin=given)
+
+
+def test_the_same_command_says_what_an_edit_has_done():
+    sweep("1,2")
+    edit("delay = 0", "delay = 10")
+    said = sweep("1,2").out
+    assert "model.py changed\n• wait is worse than before at both points" in said
+    assert re.search(r"staff-2 +wait +32\.3 +42\.3 +\+10", said)
+    assert " against experiment-" not in sweep("1,2").out
+    edit("delay = 10", "delay = 5 + 5")
+    assert "model.py changed. No result has moved\n" in sweep("1,2").out
+
+
+def test_today_against_yesterday():
+    sweep("1,2,3", "experiment.name=monday")
+    edit("delay = 0", "delay = 10")
+    sweep("3,2,1,4", "experiment.name=tuesday")
+    said = call("compare", "--against", "monday", "--csv", "a.csv", "--html", "a.html").out
+    rows = pd.read_csv("a.csv")
+    assert rows.baseline.tolist() == [f"monday/staff-{n}" for n in (3, 2, 1)]
+    assert ({*rows.difference}, {*rows.verdict}) == ({10}, {"worse"})
+    assert "new points: staff-4" in said
+    assert "than before at all 3 points" in Path("a.html").read_text()
+    assert said.startswith(call("compare", "monday", "tuesday").out)
+    assert "--against monday --csv" in call("compare", "monday", "tuesday", "--csv", "b.csv").err
+    both = call("compare", "monday", "tuesday", "--across-versions", "--csv", "b.csv")
+    assert both.out.splitlines()[:2] == said.splitlines()[:2]
+    assert {*pd.read_csv("b.csv").baseline} == {"monday/staff-1"}, "as released"
+    assert "wait" in call("compare", "--against", "monday", "--metric", "wiat").err
+    assert re.search(r"monday .* \d\d:\d\d +staff=1,2,3", call("status").out)
+
+
+def test_a_failed_name_is_free_and_a_finished_one_is_not():
+    assert [sweep(staff, "experiment.name=e").code for staff in ("2,1,0", "2,1")] == [1, 0]
+    edit("/ staff", "/ max(staff, 1)")
+    assert [sweep(staff, "experiment.name=e").code for staff in ("2,1", "2,1,0")] == [2, 0]
+    edit("delay = 0", "delay = 1")
+    assert sweep("2,1,0", "experiment.name=e").code == 2
+    assert re.findall(r"(?m)^ e\S* +(f\w+)", call("status").out) == [
+        "finished",
+        "finished",
+        "failed",
+    ]
+
+
+def test_a_terminal_asks_before_a_finished_name_is_used_again():
+    sweep("1", "experiment.name=e")
+    command = [COMMAND, "run", *SWEEP, "parameters.staff=2", "experiment.name=e"]
+    for answer, code in ((b"n\n", 2), (b"y\n", 0)):
+        keys, terminal = pty.openpty()
+        with os.fdopen(keys, "r+b", 0) as user, os.fdopen(terminal) as own:
+            user.write(answer)
+            quick = (f"{key}={value}" for key, value in QUICK.items())
+            done = run_process(
+                [*command, *quick], env=os.environ | {"TERM": "dumb"}, stdin=own, stdout=own
+            )
+            assert done.returncode == code
+            assert b"Keep it under a dated name" in user.read(4096)
+
+
+def test_the_command_of_a_failure_opens_the_debugger():
+    command = sweep("1,0").err.rpartition("To debug it: quorumlab ")[2].split()
+    assert "(Pdb) (0, 1)" in typing("p staff, seed\nq\n", *command).stdout
+    edit("delay = 0", "open('new.txt', 'w'); staff = delay = 7; breakpoint()")
+    done = typing("p delay\nc\n", *command)
+    assert (done.returncode, "(Pdb) 7" in done.stdout, Path("new.txt").exists()) == (0, True, False)
+    assert "breakpoint() stops only under quorumlab replay RUN --pdb" in sweep("1").err
+
+
+def test_the_debugger_of_a_script_has_its_constants_and_a_prompt():
+    write({"script.py": "SIZE = 1\nbreakpoint()\nprint('x:', 1 / SIZE)\n"})
+    failed = attempt("--model", "script.py", "parameters.SIZE=0", "--python", sys.executable)
+    done = typing("p SIZE + 40\nc\nq\n", *failed.err.rpartition("it: quorumlab ")[2].split())
+    assert "(Pdb) 40" in done.stdout
+    assert "ZeroDivisionError" in done.stderr
+
+
+def test_a_new_project_is_about_its_own_model():
+    call("init", "--model", "model.py:simulate")
+    assert yaml.safe_load(call("run", "--cfg", "job", "-p", "parameters").out) == {"staff": 1}
+    assert [attempt(f"parameters.staff={n}", "experiment.name=e").code for n in (1, 2)] == [0, 0]
+    assert "parameters.staff=VALUE" in attempt("staff=2").err
+    assert (
+        model_form("simulate").parameters.properties["staff"]["description"]
+        == "People at the counter."
+    )
+    assert "add model=network" in attempt("simulation.nodes=5").err
+    for choice in ("+study=quickstart", "model=network"):
+        assert yaml.safe_load(call("run", choice, "--cfg", "job").out)["model"] == "network"
+
+
+def test_an_older_project_keeps_its_default_and_is_told_of_its_model():
+    write({"conf/model/shop.yaml": "program: model.py:simulate"})
+    call("init", "--model", "model.py:simulate")
+    assert "model=shop" in attempt("parameters.staff=2").err
+    assert attempt("parameters.staff=2", "model=shop").code == 0
+    done = attempt("simulation={nodes: 4, steps: 2}")
+    assert (done.code, "built-in model. For your own model, add model=shop" in done.err) == (
+        0,
+        True,
+    )

@@ -1,0 +1,141 @@
+"""`run --watch` as a real process. The model adds up one digit from each of its files."""
+
+import json
+import signal
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import psutil
+import pytest
+
+from tests.support.commands.program import Program, call_prefect
+from tests.support.commands.projects import write
+
+MODEL = """
+import time
+from pathlib import Path
+import helper
+
+def simulate(a=0):
+    time.sleep(helper.PAUSE)
+    with open("runs.csv", "a") as log:
+        log.write("ran\\n")
+    inside, outside = (int(Path(name).read_text()) for name in ("data.txt", "../far.txt"))
+    return {"sum": 10000 * a + 1000 * helper.B + 100 * inside + 10 * outside + 1}
+"""
+FILES = {
+    "model.py": MODEL,
+    "helper.py": "B, PAUSE = 1, 0",
+    "data.txt": "1",
+    "../far.txt": "1",
+    "unused.csv": "1",
+    "conf/study/s.yaml": "parameters: {a: 1}",
+}
+RUN = (
+    "run",
+    "--model",
+    "model.py:simulate",
+    "+study=s",
+    "experiment.replicates=1",
+    "check_seed=false",
+    "output.plots=false",
+    "executor.num_cpus=1",
+)
+ALONE = ("orchestrator=none", "tracking=off", "output.tables=false")
+WAITING = "waiting for a save"
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    (folder := tmp_path / "project").mkdir()
+    monkeypatch.chdir(folder)
+    write(FILES)
+    program = Program(folder, {"COLUMNS": "300"})
+    yield program
+    program.stop_all()
+
+
+def until(process, text=WAITING):
+    said = ""
+    while text not in said:
+        assert (line := process.stdout.readline()), said + process.stderr.read()
+        said += line
+    return said
+
+
+def save(name, old, new):
+    """Save as Vim does, by renaming."""
+    Path(f"{name}~").write_text(Path(name).read_text().replace(old, new))
+    Path(f"{name}~").replace(name)
+
+
+def sums(project):
+    """Return the result of each experiment, the oldest first."""
+    rows = project.query(
+        "SELECT s.metrics FROM experiment JOIN experimentrun AS r ON r.experiment = name "
+        "LEFT JOIN summary AS s ON s.run = r.run ORDER BY created_at"
+    )
+    return [text and json.loads(text)["sum"] for (text,) in rows]
+
+
+def end(process):
+    family = psutil.Process(process.pid).children(recursive=True)
+    process.send_signal(signal.SIGINT)
+    said = "".join(process.communicate())
+    assert [p for p in psutil.wait_procs(family, 10)[1] if p.status() != psutil.STATUS_ZOMBIE] == []
+    return said
+
+
+def test_each_kind_of_save_gives_a_new_answer(project):
+    until(process := project.start(*RUN, *ALONE, "experiment.name=e", "--watch"))
+    save("unused.csv", "1", "2")
+    for name, old, new, expected in [
+        ("conf/study/s.yaml", "1", "2", 21111),
+        ("helper.py", "1", "3", 23111),
+        ("data.txt", "1", "4", 23411),
+        ("../far.txt", "1", "5", 23451),
+        ("model.py", "+ 1}", "+ }", 23451),
+        ("model.py", "+ }", "+ 6}", 23456),
+    ]:
+        save(name, old, new)
+        said = until(process)
+        assert (said.count("saved: "), sums(project)[-1]) == (1, expected), said
+        assert "unused.csv" not in said.partition("──")[0]
+    assert "from 23,451" in said
+    save("helper.py", "3, 0", "7, 600")
+    until(process, "simulating")
+    save("helper.py", "7, 600", "8, 0")
+    until(process)
+    assert "SyntaxError" in end(process)
+    assert sums(project) == [11111, 23456, 28456]
+
+
+def test_it_deletes_all_parts_of_its_own_experiments_and_no_others(project, prefect_api):
+    assert project.run(*RUN, *ALONE, "parameters.a=2").returncode == 0
+    project.environment["PREFECT_API_URL"] = prefect_api
+    until(
+        process := project.start(
+            *RUN, "validation=off", "executor=inline", "output.tables=false", "--watch"
+        )
+    )
+    for name, old, new in [
+        ("conf/study/s.yaml", 1, 2),
+        *(("data.txt", k, k + 1) for k in (1, 2, 3, 4)),
+    ]:
+        save(name, str(old), str(new))
+        until(process)
+        if sums(project)[-1] == 21211:
+            (latest,), *_ = project.query("SELECT name FROM experiment ORDER BY created_at DESC")
+            assert project.run("resume", latest).returncode == 0
+    end(process)
+    assert sums(project) == [21111, 11111, 21211, 21411, 21511]
+    with closing(sqlite3.connect("workspace/mlflow.db")) as mlflow:
+        names = mlflow.execute("SELECT value FROM tags WHERE key = 'quorumlab.experiment'")
+        assert {*names} == {*project.query("SELECT name FROM experiment")}
+    flows = call_prefect(
+        f"{prefect_api}/flow_runs/filter", json={"flow_runs": {"name": {"any_": ["s"]}}}
+    )
+    assert len(flows.json()) == 5
+    stored = {path.read_text() for path in Path("workspace/versions/files").iterdir()}
+    assert stored & {*"12345"} == {*"1245"}

@@ -1,0 +1,46 @@
+"""What counts as a save."""
+
+import os
+import time
+
+import pytest
+
+from quorumlab.flows.watch.saves import Saves
+
+
+@pytest.fixture
+def saves(tmp_path):
+    (tmp_path / "a.csv").write_text("1")
+    found = Saves()
+    found.watch([tmp_path])
+    found.begin()
+    time.sleep(0.02)  # the clock of files is coarser than Python's
+    return found
+
+
+def test_renaming_counts_even_with_the_same_size_and_time(saves, tmp_path):
+    file, new = tmp_path / "a.csv", tmp_path / "a.csv~"
+    new.write_text("2")
+    os.utime(new, ns=(0, file.stat().st_mtime_ns))
+    assert saves.saved() == []
+    new.rename(file)
+    assert saves.wait() == [file]
+    saves.begin()
+    assert saves.saved() == []
+
+
+def test_new_and_removed_files_count(saves, tmp_path):
+    (tmp_path / "a.csv").rename(tmp_path / "b.csv")
+    assert [path.name for path in saves.saved()] == ["a.csv", "b.csv"]
+
+
+def test_a_file_that_is_named_after_its_save_counts(saves, tmp_path):
+    saves.watch([])
+    (tmp_path / "b.csv").write_text("2")
+    saves.watch([tmp_path / "a.csv", tmp_path / "b.csv"])
+    assert saves.saved() == [tmp_path / "b.csv"]
+
+
+def test_an_ignored_change_does_not_come_back(saves, tmp_path):
+    (tmp_path / "a.csv").write_text("22")
+    assert saves.saved(lambda _: True) == saves.saved() == []
