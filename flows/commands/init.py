@@ -131,9 +131,12 @@ def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
 
 
 def _defaults(folder: Path, model: str) -> dict[str, str]:
-    """Return the file that makes a new project's model its default. Others keep their behaviour."""
-    is_new = (folder / "conf/config.yaml").exists() or not any(folder.glob("conf/**/*.yaml"))
-    return {"conf/config.yaml": _render("config.yaml", name=model)} if is_new else {}
+    """Return the files that make a new project's model its default. Others keep their behaviour."""
+    if any(folder.glob("conf/**/*.yaml")):
+        return {}
+    return {
+        f"conf/{file}": _render(file, name=model) for file in ("config.yaml", "default_model.yaml")
+    }
 
 
 def _study_name(folder: Path, model: str) -> str:

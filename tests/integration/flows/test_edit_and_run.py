@@ -147,6 +147,9 @@ def test_a_new_project_is_about_its_own_model():
     assert "add model=network" in attempt("simulation.nodes=5").err
     for choice in ("+study=quickstart", "model=network"):
         assert yaml.safe_load(call("run", choice, "--cfg", "job").out)["model"] == "network"
+    write({"second.py": "def other(rate=3): return rate"})
+    call("init", "--model", "second.py:other")
+    assert "second.py:other" in call("run", "+study=other", "--cfg", "job").out
 
 
 def test_an_older_project_keeps_its_default_and_is_told_of_its_model():

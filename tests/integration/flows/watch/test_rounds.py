@@ -59,7 +59,8 @@ def project(tmp_path, monkeypatch):
 def until(process, text=WAITING):
     said = ""
     while text not in said:
-        assert (line := process.stdout.readline()), said + process.stderr.read()
+        line = process.stdout.readline()
+        assert line, said + process.stderr.read()
         said += line
     return said
 
@@ -126,8 +127,7 @@ def test_it_deletes_all_parts_of_its_own_experiments_and_no_others(project, pref
         save(name, str(old), str(new))
         until(process)
         if sums(project)[-1] == 21211:
-            (latest,), *_ = project.query("SELECT name FROM experiment ORDER BY created_at DESC")
-            assert project.run("resume", latest).returncode == 0
+            assert project.run(*RUN, *ALONE).returncode == 0
     end(process)
     assert sums(project) == [21111, 11111, 21211, 21411, 21511]
     with closing(sqlite3.connect("workspace/mlflow.db")) as mlflow:
