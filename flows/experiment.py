@@ -16,12 +16,13 @@ from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.history.earlier_results import compare_with_old, predecessor
+from quorumlab.tasks.history.earlier_results import compare_with_old, predecessors
 from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.start_over import rename_if_outdated
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
@@ -67,7 +68,7 @@ def run_experiment(
     ):
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
-        before = predecessor(session)
+        before = predecessors(session)
         plan = stages.run(register, session, plan)
         session.listener.registered(session)
         restore_lost_tables(session)
@@ -108,13 +109,12 @@ def _report(
     stages: Orchestrator,
     effort: SimulationEffort | None = None,
     live: LiveUpdates | None = None,
-    before: str | None = None,
+    before: Sequence[Experiment] = (),
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
     compared = stages.run(compare_points, session, results)
-    if before is not None:
-        compare_with_old(session, compared, before)
+    compare_with_old(session, compared, before)
     session.listener.compared(compared)
     if publisher := live.publisher if live else None:
         publish_ahead(session, compared, publisher)

@@ -69,7 +69,7 @@ def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
     if first.shortened:
         return (
             f"{listed(first.shortened)}: only the last step is kept. Every step would take about "
-            f"{decimal(whole)}; for that, set collect.every=1"
+            f"{decimal(whole)} in the new runs; for that, set collect.every=1"
         )
     if first.is_chosen or kept > NOTABLE_BYTES:
         return f"about {decimal(kept)}, of {decimal(free)} that are free"

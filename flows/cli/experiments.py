@@ -122,6 +122,11 @@ def run(
     if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
         _show_configuration(overrides, config_name, multirun=multirun)
         return
+    for option in (word for word in context.args if word.startswith("--")):
+        raise UserError(
+            f"run has no option {option}. Write settings as KEY=VALUE, such as "
+            "comparison.metrics=[NAME]. quorumlab run --help lists the options"
+        )
     from quorumlab.flows.config.compose import compose_experiment
     from quorumlab.flows.config.own_models import warn_of_other_model
     from quorumlab.flows.services.prefect_server import drop_loaded_server, load_server

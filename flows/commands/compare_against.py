@@ -26,7 +26,7 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.tasks.history.changes import changes_since
+from quorumlab.tasks.history.changes import changes_since, has_design
 from quorumlab.tasks.report.origin import origin_of
 from quorumlab.tasks.report.page import ReportData, write_report
 
@@ -117,7 +117,9 @@ def have_same_points(ledger: Ledger, *names: str) -> bool:
     if _exploring(ledger, *names):
         return False
     old, new = (collect_results(ledger, name, with_series=False) for name in names)
-    return 2 * len(same_points(old.records, new.records)) > min(len(old.labels), len(new.labels))
+    is_design = has_design(*(find_experiment(ledger, name) for name in names))
+    shared = same_points(old.records, new.records, is_design=is_design)
+    return 2 * len(shared) > min(len(old.labels), len(new.labels))
 
 
 def _exploring(ledger: Ledger, *names: str) -> str | None:

@@ -16,18 +16,26 @@ from rich.console import Console
 
 from quorumlab.flows.config.overrides import as_name, choose_model
 from quorumlab.flows.config.registered import registration
+from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.models.external.binding import Trial
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.tasks.history.growth import command_of
 
 STUDY = "example"
 MAX_NAME = 40
+A_SWEEP = "quorumlab run -m --model "
+OF_ONE_COMMAND = ("experiment.name", "experiment.keep_old", "fresh")
+PLAIN_KEY = re.compile(r"\+*\w+(\.\w+)+|check_seed|seed_parameter|stop_when|isolation")
 
 
 class Example(NamedTuple):
@@ -172,7 +180,8 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
     return {
         f"conf/model/{name}.yaml": model_file,
-        f"conf/study/{study}.yaml": _render(
+        f"conf/study/{study}.yaml": _last_sweep(folder, found.config, name, study)
+        or _render(
             "study.yaml",
             name=name,
             study=study,
@@ -182,6 +191,32 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
         **_defaults(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [*advice, f"quorumlab run +study={study}"]
+
+
+def _last_sweep(folder: Path, model: ExternalSettings, name: str, study: str) -> str | None:
+    """Return a study that repeats the model's last finished sweep, if its command is a plain one."""
+    with chdir(folder if folder.is_dir() else "."):
+        workspace = workspace_folder()
+    if not Workspace(workspace).database.is_file():
+        return None
+    with opened(workspace) as (_, ledger):
+        own = [e for e in ledger.experiments() if e.config.get("program") == model.program]
+    for each in own:
+        command = (command_of(each) or "").partition("\n")[0]
+        if (
+            each.state != State.FINISHED
+            or not command.startswith(A_SWEEP)
+            or command.endswith("...")
+        ):
+            continue
+        pairs = (word.partition("=") for word in shlex.split(command.removeprefix(A_SWEEP))[1:])
+        settings = {key: value for key, _, value in pairs if not key.startswith(OF_ONE_COMMAND)}
+        if not all(PLAIN_KEY.fullmatch(key) for key in settings):
+            return None
+        return _render(
+            "sweep.yaml", name=name, study=study, source=each.name, settings=yaml_text(settings)
+        )
+    return None
 
 
 def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:

@@ -38,6 +38,7 @@ from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
+from quorumlab.tasks.execution.failures import can_debug
 from quorumlab.tasks.plan import renewed
 
 Use = tuple[Experiment, RunRow]
@@ -97,6 +98,12 @@ def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console)
     with planning_cache(None, experiment.name):
         spec.model.check(spec.resolved().config)
     say_what_is_shared(spec.config, "the replay", console)
+    if not row.has_result and can_debug(spec.config):
+        today = f"quorumlab replay {row.run_key[:12]} --pdb"
+        console.print(
+            f"it uses your files as they were for {experiment.name}. For today's: {today}",
+            soft_wrap=True,
+        )
     return spec
 
 

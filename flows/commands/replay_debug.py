@@ -74,6 +74,7 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     about = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
     console.print(for_terminal(f"{about} with today's files" + f": {changes}" * bool(changes)))
     say_what_is_shared(settings, "the debugger", console)
+    console.print(f"paths below {host.checkout.top} are in that copy", style="dim", markup=False)
     host.end_process()  # its import may hold a lock
     host.checkout.reset()
     host.checkout.edit(request.get("edits", {}))

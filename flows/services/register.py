@@ -121,7 +121,13 @@ def register_project() -> None:
         except Exception as error:  # noqa: BLE001 - the user's flow is imported
             _warn(f"{deployment.place} is not registered: {error}")
         else:
-            print(f"{REPORT}registered {deployment.entry['name']}")
+            print(f"{REPORT}registered {deployment.entry['name']}{_schedules(deployment.entry)}")
+
+
+def _schedules(entry: dict[str, Any]) -> str:
+    timed = (s for s in entry.get("schedules") or () if "cron" in s and s.get("active", True))
+    texts = [f"{each['cron']} ({each.get('timezone') or 'UTC'})" for each in timed]
+    return f", with the schedule {' and '.join(texts)} while the services run" if texts else ""
 
 
 def _deploy(text: str) -> None:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.versions.store import changed_files
 from quorumlab.tasks.report.origin import date_of, source_of
 
 HEADINGS = (
@@ -29,8 +30,9 @@ HEADINGS = (
     "commit",
     "last run",
     "swept",
+    "edit",
 )
-OPTIONAL = ("steps done", "date", "commit", "points", "model")
+OPTIONAL = ("steps done", "date", "commit", "points", "model", "runs")
 """What a narrow terminal leaves out, in this order."""
 UNLIMITED, MAX_SWEPT, MAX_VALUES = 1_000, 80, 3
 
@@ -39,9 +41,14 @@ def show_list(ledger: Ledger, console: Console) -> None:
     """Print all experiments, the latest first. In a pipe, each has one line with all columns."""
     table = Table(box=SIMPLE_HEAD, pad_edge=False, collapse_padding=True)
     for heading in HEADINGS:
-        table.add_column(heading, no_wrap=heading not in ("experiment", "swept"), overflow="fold")
-    for experiment in ledger.experiments():
-        table.add_row(*(for_terminal(str(cell)) for cell in _cells(ledger, experiment)))
+        table.add_column(
+            heading, no_wrap=heading not in ("experiment", "swept", "edit"), overflow="fold"
+        )
+    experiments = ledger.experiments()
+    edits = _edits(ledger, experiments)
+    for experiment in experiments:
+        cells = *_cells(ledger, experiment), edits.get(experiment.name) or "-"
+        table.add_row(*(for_terminal(str(cell)) for cell in cells))
     console.width = max(console.width, 80 if console.is_terminal else UNLIMITED)
     for heading in OPTIONAL:
         if (
@@ -67,6 +74,19 @@ def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
         time.strftime("%b %d %H:%M", time.localtime(min(experiment.updated_at, 2e11))),
         _swept(experiment),
     )
+
+
+def _edits(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
+    """Return the files in which each experiment differs from the one before it of the same model."""
+    last: dict[object, Experiment] = {}
+    edits = {}
+    for each in sorted(experiments, key=lambda each: each.created_at):
+        before = last.get(program := str(each.config.get("program")), each)
+        if before.config.get("code") != each.config.get("code"):
+            files = changed_files(ledger.workspace, before.config, each.config)
+            edits[each.name] = shortened(", ".join(files), MAX_SWEPT)
+        last[program] = each
+    return edits
 
 
 def _swept(experiment: Experiment) -> str:

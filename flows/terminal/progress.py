@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -41,7 +41,7 @@ from quorumlab.flows.terminal.findings import (
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.findings.findings import Findings, NextStep
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.validation_report import RuleResult, tally
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
@@ -93,7 +93,8 @@ class Terminal(ProgressListener):
         self._steps_left: dict[str, int] = {}
         self._bar_of: dict[str, TaskID] = {}
         self._stage: TaskID | None = None
-        self._n_runs = self._n_ended = self._lines_above = 0
+        self._n_runs = self._n_ended = 0
+        self._changes: Findings | None = None
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
         self._has_answered = self._has_one_bar = False
@@ -218,14 +219,14 @@ class Terminal(ProgressListener):
         show_warning(text, self.console)
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Show what an edit has done. A few changes get their table, and more a command for it."""
+        """Keep what an edit has done, to show it below the answer. Many changes get no table."""
         is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
-        notes = tuple(note for note in found.answer.notes if note != found.answer.legend)
-        short = Findings(replace(found.answer, notes=notes), tables=found.tables if is_few else ())
-        self.display.show(None)
-        self.console.print()
-        self._lines_above = 2 + show_findings(short, self.console, has_heading=True)
-        self._show_steps(() if is_few else found.next_steps, session)
+        notes = [note for note in found.answer.notes if is_few or note != found.answer.legend]
+        notes += [
+            f"{s.text} {_command(session, *s.command)}" for s in found.next_steps if not is_few
+        ]
+        answer = replace(found.answer, notes=tuple(notes))
+        self._changes = Findings(answer, tables=found.tables if is_few else ())
 
     def compared(self, outcome: Outcome) -> None:
         """Show the results and the answer, with what speaks against them."""
@@ -238,8 +239,14 @@ class Terminal(ProgressListener):
         found = replace(found, answer=replace(found.answer, notes=tuple(notes)))
         room = SCREEN_LINES - LINES_BELOW - LINES_OF_ERROR * (outcome.state != State.FINISHED)
         self.console.print()
-        show_findings(found, self.console, room=max(1, room - 1 - self._lines_above))
+        if self._changes is not None:
+            unseen = Console(quiet=True, width=self.console.width)
+            room -= 1 + show_findings(self._changes, unseen, has_heading=True)
+        show_findings(found, self.console, room=max(1, room - 1))
         self.console.print()
+        if self._changes is not None:
+            show_findings(self._changes, self.console, has_heading=True)
+            self.console.print()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show where the results are, and what to do next."""
@@ -252,10 +259,7 @@ class Terminal(ProgressListener):
             self.console.print(line, highlight=False)
         places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
-        self._show_steps(outcome.conclusion.next_steps, session)
-
-    def _show_steps(self, steps: Iterable[NextStep], session: Session) -> None:
-        for step in steps:
+        for step in outcome.conclusion.next_steps:
             command = f" {_command(session, *step.command)}" if step.command else ""
             hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
             self.console.print(hint, soft_wrap=True)
@@ -297,6 +301,10 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     if n_more and not (outcome.comparison and outcome.comparison.is_sweep):  # that covers all
         more = _counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
+    elif _has_chosen_metric(outcome) and not session.config.comparison.metrics:
+        lines.append(
+            "[dim]to choose the metric of the table and the plot: comparison.metrics=[NAME][/]"
+        )
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(
@@ -310,6 +318,13 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
         )
         lines.append(f"ran fewer runs at once to spare the machine ({reasons}); see summary.json")
     return lines
+
+
+def _has_chosen_metric(outcome: Outcome) -> bool:
+    """Return whether a sweep shows one of several metrics, which may be another after an edit."""
+    report = outcome.comparison
+    sweep = report.sweep if report and report.is_sweep else None
+    return sweep is not None and sum(each.has_finding for each in sweep.responses) > 1
 
 
 def _what_happened(outcome: Outcome, session: Session) -> str:

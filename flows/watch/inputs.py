@@ -15,7 +15,6 @@ from quorumlab.sim_core.models.external.worker.protocol import is_own_file
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.versions.delivery import is_delivered
-from quorumlab.sim_core.versions.manifest import UNSTEADY
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import version_of
@@ -61,31 +60,26 @@ class Inputs:
     def read_runs(self, rows: Sequence[RunRow]) -> None:
         """Take what the runs have used. One without a record may have used anything."""
         records = {json.dumps(row.details.get("used", {})) for row in rows}
-        manifests = {entry for row in rows for entry in row.details.get("inputs", {}).items()}
-        names, steady = (
-            {n for n, _ in manifests},
-            {n for n, found in manifests if found != UNSTEADY},
-        )
+        names = {name for row in rows for name in row.details.get("inputs", ())}
         self._of_runs = set()
         for version in self._versions:
             for record in records:
                 self._of_runs.update(_used(version, Use.of(json.loads(record))))
             self._of_runs |= {absolute(name, version.start) for name in names}
-            self._rewritten |= {absolute(name, version.start) for name in names - steady}
 
     def count_restart(self, saved: Sequence[Path]) -> None:
         """Note which files have stopped a round: none, if it has come to its answer."""
         copied = {
             v.root / name for v in self._versions for name, f in v.files.items() if f.is_copied
         }
-        self._restarts = Counter(
-            {p: self._restarts[p] + 1 for p in {*saved} - copied - self.of_settings}
-        )
+        places = self.places
+        own = {p if p in places else p.parent for p in {*saved} - copied - self.of_settings}
+        self._restarts = Counter({place: self._restarts[place] + 1 for place in own})
         self._rewritten |= {path for path, n in self._restarts.items() if n > MAX_RESTARTS}
 
     def is_output(self, path: Path) -> bool:
         """Return whether it is the runs that have changed a file."""
-        if path.suffix not in SOURCES and any(map(path.is_relative_to, self._rewritten)):
+        if path.suffix not in SOURCES and self._rewritten & {path, path.parent}:
             return True
         return any(is_delivered(DeliveryRecord(each.workspace), path) for each in self._versions)
 

@@ -19,7 +19,6 @@ from quorumlab.flows.watch.made import MadeExperiments
 from quorumlab.flows.watch.saves import COST, Saves
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed, UserError
-from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
@@ -29,6 +28,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.execution.process_executor import spare_workers
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import Session
 
 Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
@@ -51,7 +51,7 @@ class _Round(Terminal):
         self.flow_run: str | None = None
         self.has_answer, self.notes = False, set[str]()
         self._saves, self._inputs, self._told = saves, inputs, told
-        self._is_current, self._next_look = False, 0.0
+        self.key, self._next_look = "", 0.0
 
     def note(self, text: str) -> None:
         if text not in self._told:  # such as how the model is called
@@ -72,27 +72,19 @@ class _Round(Terminal):
             self._next_look = began + (time.monotonic() - began) / COST
         super().provisional(table)
 
-    def changed(self, found: Findings, session: Session) -> None:
-        self._expect_current()
-        super().changed(found, session)
-
     def compared(self, outcome: Outcome) -> None:
-        self._expect_current()
-        self.has_answer = bool(outcome.counts[State.FINISHED])
+        assert self.session is not None
+        self._inputs.read_runs(self.session.ledger.runs_of(outcome.name))
+        self._saves.watch(self._inputs.places)
+        self.expect_no_save()
+        self._inputs.count_restart([])
+        self.has_answer, self.key = bool(outcome.counts[State.FINISHED]), outcome.key
         super().compared(outcome)
 
     def expect_no_save(self) -> None:
         if saved := self._saves.saved(self._inputs.is_output):
             self._inputs.count_restart(saved)
             raise Saved(f"stopped, because {_named(saved)} was saved")
-
-    def _expect_current(self) -> None:
-        if self.session is not None and not self._is_current:
-            self._inputs.read_runs(self.session.ledger.runs_of(self.session.name))
-            self._saves.watch(self._inputs.places)
-            self.expect_no_save()
-            self._inputs.count_restart([])
-            self._is_current = True
 
 
 class Watch:
@@ -102,6 +94,8 @@ class Watch:
         self._compose, self._console = compose, console
         self._saves, self._inputs, self._made = Saves(), Inputs(), MadeExperiments()
         self._told: set[str] = set()
+        self._last: tuple[object, str] | None = None
+        """The settings and the key of the last round, if it has finished."""
 
     def run(self) -> None:
         """Go on until Ctrl-C.
@@ -162,14 +156,25 @@ class Watch:
         return True
 
     def _launch(self, shown: _Round) -> None:
+        last, self._last = self._last, None
         with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
             config, points = self._compose()
         self._inputs.read_settings(config, points)
         self._saves.watch(self._inputs.places)
         shown.expect_no_save()
+        settings = config.model_dump(exclude={"frozen"}), points  # a comment changes `frozen`
+        if (
+            last is not None
+            and last[0] == settings
+            and last[1] == plan_experiment(config, points).key
+        ):
+            self._console.print("nothing has changed that the results depend on")
+            self._last = last
+            return
         _, failure = launch_study(keeping_old(config), points, terminal=shown)
         if failure is not None:
             raise failure
+        self._last = settings, shown.key
 
     def _wait_out(self, error: QuorumlabError) -> None:
         """Show an error, and watch the whole project, since any file may mend it."""

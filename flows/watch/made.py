@@ -12,7 +12,7 @@ from quorumlab.flows.commands.clean import frozen_in, versions_in_use
 from quorumlab.flows.commands.delete import delete_parts
 from quorumlab.flows.services.prefect_server import expect_server, logged_in
 from quorumlab.flows.terminal.findings import show_warning
-from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.errors import QuorumlabError, ServiceUnavailable
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
@@ -84,7 +84,12 @@ class MadeExperiments:
         for made in [each for each in self._made if each not in kept]:
             self._made.remove(made)
             if (row := made.find()) is not None:
-                _delete(made, row, console)
+                try:
+                    _delete(made, row, console)
+                except QuorumlabError as error:
+                    show_warning(
+                        f"{error}. To delete the rest: quorumlab clean {row.name}", console
+                    )
                 _delete_flow_runs(made.flow_runs, console)
         for made in self._made:
             _delete_flow_runs(made.flow_runs[1:-1], console)

@@ -20,8 +20,9 @@ from quorumlab.sim_core.text.messages import expect_known, listed
 
 Pairs = Mapping[str, tuple[Sequence[RunRecord], Sequence[RunRecord]]]
 """The old and the new runs of each point, by its new label."""
-NUMBERED = re.compile(r"[pt]\d+(_.*)?")
-"""A label that only counts the points of a design or a search."""
+NUMBERED = re.compile(r"p\d+(_.*)?")
+"""A label that only counts the points of a design."""
+OTHER_UNITS = "Not compared, because their declared unit has changed"
 OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
 """It is a finding at this share of the level, so that it adds few false ones."""
 
@@ -40,7 +41,9 @@ class Regression:
     partners: Mapping[str, str] = field(default_factory=dict)
     """The old label of each point that both have."""
     moved: frozenset[tuple[str, str]] = frozenset()
-    """The points and metrics, compared or not, of which a run has another value or none has a pair."""
+    """The points and metrics, compared or not, of which a run has another value or seed."""
+    other_units: Mapping[str, str] = field(default_factory=dict)
+    """The metrics whose declared unit has changed, in words. Their numbers may or may not have."""
 
     @property
     def worse(self) -> list[str]:
@@ -58,7 +61,11 @@ def _is_worse(comparison: Comparison) -> bool:
 
 
 def compare_versions(
-    before: Sequence[RunRecord], after: Sequence[RunRecord], question: Question
+    before: Sequence[RunRecord],
+    after: Sequence[RunRecord],
+    question: Question,
+    *,
+    is_design: bool = False,
 ) -> Regression:
     """Compare the points that both have, paired by seed. Today's meanings of the metrics count.
 
@@ -69,14 +76,25 @@ def compare_versions(
     """
     meanings, known, least = meanings_of(after), metric_names([*after, *before]), question.smallest
     expect_known("metric", [*least.absolute, *least.shares], known)
+    then = meanings_of(before)
+    units = {name: (then.of(name).unit, meanings.of(name).unit) for name in known}
+    other_units = {
+        n: f"{n} ({was}, now {now})"
+        for n, (was, now) in units.items()
+        if was and now and was != now
+    }
     question = Question(
-        metrics=question.metrics or tuple(meanings.main(known)),
+        metrics=tuple(
+            m
+            for m in question.metrics or meanings.main(known)
+            if directed([m]).keys().isdisjoint(other_units)
+        ),
         alpha=question.alpha,
         smallest=least,
         is_deterministic=question.is_deterministic,
     )
     old, new = _by_label([replace(run, meanings=meanings) for run in before]), _by_label(after)
-    partners, asked = same_points(before, after), directed(question.metrics)
+    partners, asked = same_points(before, after, is_design=is_design), directed(question.metrics)
     pairs = {label: (old[was], new[label]) for label, was in partners.items()}
     comparisons = _compared(pairs, question)
     lost = [
@@ -89,6 +107,7 @@ def compare_versions(
         "Points that only one of the two has": sorted(
             (old.keys() - partners.values()) | (new.keys() - partners)
         ),
+        OTHER_UNITS: list(other_units.values()),
         "Metrics without earlier values": sorted(asked.keys() - defined(before)),
         "Metrics that have no direction, and so are never worse": sorted(
             {c.metric for c in comparisons if c.meaning.better == Direction.NEITHER}
@@ -98,10 +117,14 @@ def compare_versions(
         ],
     }
     notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
-    return Regression(comparisons, tuple(lost), notes, _overall(pairs, question), partners, moved)
+    return Regression(
+        comparisons, tuple(lost), notes, _overall(pairs, question), partners, moved, other_units
+    )
 
 
-def same_points(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> dict[str, str]:
+def same_points(
+    before: Sequence[RunRecord], after: Sequence[RunRecord], *, is_design: bool
+) -> dict[str, str]:
     """Return the old label of each new point that has the same name, or else the same swept values."""
     old, new = ({run.label: run for run in runs} for runs in (before, after))
     swept = sorted({key for run in (*old.values(), *new.values()) for key in run.point})
@@ -110,7 +133,9 @@ def same_points(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> dict
         settings = flatten(run.config) | run.point
         return json.dumps([settings.get(key) for key in swept], sort_keys=True)
 
-    named = {label for label in old.keys() & new.keys() if not NUMBERED.fullmatch(label)}
+    named = {
+        label for label in old.keys() & new.keys() if not (is_design and NUMBERED.fullmatch(label))
+    }
     others = {values_of(run): label for label, run in old.items() if label not in named}
     found = {x: x if x in named else others.pop(values_of(run), None) for x, run in new.items()}
     return {label: was for label, was in found.items() if was is not None}
@@ -155,10 +180,12 @@ def _averaged(points: Sequence[Sequence[RunRecord]], metrics: Sequence[str]) -> 
 def _moved(before: Sequence[RunRecord], after: Sequence[RunRecord]) -> set[str]:
     old = {run.pairing: run for run in before if run.state == State.FINISHED}
     pairs = [(old[r.pairing], r) for r in after if r.state == State.FINISHED and r.pairing in old]
+    had, has = ({run.pairing for run in runs} for runs in (before, after))
+    has_other_seeds = not (pairs and (had <= has or has <= had))
     return {
         name
         for name in {*metric_names(before)} & {*metric_names(after)}
-        if not pairs or any(_value(was, name) != _value(now, name) for was, now in pairs)
+        if has_other_seeds or any(_value(was, name) != _value(now, name) for was, now in pairs)
     }
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
@@ -19,10 +20,11 @@ from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.regression import Regression, defined
+from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import FEW_ROWS, MARKS
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.runs.run_row import State
 
 MAX_METRICS = 4
@@ -44,15 +46,16 @@ def findings_of_changes(
     for each in found.comparisons:
         if (each.point, each.metric) in found.moved and each.verdict != Verdict.EQUAL:
             by_metric.setdefault(each.metric, []).append(each)
-    shown = {c.metric for c in (*found.comparisons, *found.overall) if c.is_finding}
-    ranked = sorted(by_metric, key=lambda metric: metric not in shown)
+    shown = Counter(c.metric for c in (*found.comparisons, *found.overall) if c.is_finding)
+    ranked = sorted(by_metric, key=lambda metric: -shown[metric])
     statements = [s for m in ranked[:MAX_METRICS] for s in _of_metric(by_metric[m], found)]
-    if rest := [*ranked[MAX_METRICS:], *_moved_besides(found, by_metric, after)]:
-        statements.append(Statement(f"runs have other values of {some(rest)}; ask with --metric"))
+    statements += _of_others(found, ranked, after)
     n_points, gaps = len({c.point for c in found.comparisons}), list(_gaps(found, before, after))
     if not statements:
-        scope = f" at the {n_points:,} point{'s' * (n_points > 1)} that both have" * bool(gaps)
-        heading += f". No result has moved{scope}" if n_points else ". No result can be compared"
+        scope = f" at the {n_points:,} point{'s' * (n_points > 1)} with results in both" * (
+            n_points < len({run.label for run in after})
+        )
+        heading += f". No metric has moved{scope}" if n_points else ". No metric can be compared"
     moved = [each for metric in ranked for each in by_metric[metric]]
     pairs = "Runs are paired by seed"
     if not all(each.found.is_paired for each in moved):
@@ -70,10 +73,33 @@ def findings_of_changes(
     )
 
 
-def _moved_besides(found: Regression, told: dict[str, list[Comparison]], runs: Runs) -> list[str]:
-    """Return the metrics that have moved without a verdict. Times always do."""
-    names = {name for _, name in found.moved} - told.keys()
-    return sorted(name for name in names if not is_measured(runs, name))
+def _of_others(found: Regression, ranked: Sequence[str], runs: Runs) -> Iterator[Statement]:
+    """Name the metrics that have no statement of their own. Times are left out, as they always move."""
+    moved = {name for _, name in found.moved} - found.other_units.keys()
+    shown = {c.metric for c in (*found.comparisons, *found.overall) if c.is_finding}
+    groups = {
+        "also changed": [name for name in ranked[MAX_METRICS:] if name in shown],
+        "moved, but not clearly": [name for name in ranked[MAX_METRICS:] if name not in shown],
+        "moved, and not tested": sorted(n for n in moved - {*ranked} if not is_measured(runs, n)),
+    }
+    if ranked or any(groups.values()):
+        groups["as before"] = [
+            *dict.fromkeys(c.metric for c in found.comparisons if c.metric not in moved)
+        ]
+    if parts := [f"{what}: {some(names)}" for what, names in groups.items() if names]:
+        yield Statement("; ".join(parts))
+
+
+def _other_curves(found: Regression, before: Runs, after: Runs) -> list[str]:
+    """Return the series that end as before, but have another peak or mean."""
+    old = {(run.label, run.pairing): run.courses for run in before}
+    names = {
+        name
+        for run in after
+        for name, was in old.get((found.partners.get(run.label, ""), run.pairing), {}).items()
+        if run.courses.get(name, was)[:2] != was[:2]
+    }
+    return sorted(names - {name for _, name in found.moved})
 
 
 def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[Statement]:
@@ -152,7 +178,12 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
     for what, labels in changed.items():
         if n := len(labels):
             yield f"{n:,} run{'s' * (n > 1)} {what}{'s' * (n == 1)}, at {some([*dict.fromkeys(labels)])}"
-    had, has, kept = defined(before), defined(after), {*found.partners.values()}
+    if curves := _other_curves(found, before, after):
+        yield f"the curve of {some(curves)} has changed before its last step"
+    if found.other_units:
+        yield f"{OTHER_UNITS.lower()}: {', '.join(found.other_units.values())}"
+    has, kept = defined(after), {*found.partners.values()}
+    had = {name for name in defined(before) if name in has or not parse_expression(name)}
     if found.lost and not changed["now fail"] and had <= has:
         yield found.lost[0] + f", and {len(found.lost) - 1:,} more" * (len(found.lost) > 1)
     alone = {

@@ -14,7 +14,9 @@ from quorumlab.sim_core.analysis.results import collect_results, shared_units
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_changes import findings_of_changes
 from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -40,17 +42,39 @@ def changes_since(
     units, meanings = shared_units(ledger, [new, old]), meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
     before = collect_results(ledger, old, metrics=asked, units=units).records
-    found = compare_versions(before, after, question)
-    causes = [*_files(ledger, old, new), *_settings(before, after, found.partners)]
-    heading = f"{new} against {old}: {some(causes) if causes else 'the same files and settings'}"
+    both = find_experiment(ledger, old), find_experiment(ledger, new)
+    found = compare_versions(before, after, question, is_design=has_design(*both))
+    causes = [
+        *_files(ledger, *both),
+        *_of_experiment(*both),
+        *_settings(before, after, found.partners),
+    ]
+    heading = f"{new} against {old}: {some(causes) if causes else 'the same files'}"
     findings = findings_of_changes(heading, found, before, after, question.alpha)
     of_units = list(units.warnings())
     answer = replace(findings.answer, notes=(*findings.answer.notes, *of_units))
     return Changes(causes, found, replace(findings, answer=answer), before, of_units)
 
 
-def _files(ledger: Ledger, *names: str) -> list[str]:
-    old, new = (find_experiment(ledger, name) for name in names)
+def has_design(*experiments: Experiment) -> bool:
+    """Return whether a design has made the points of any of them."""
+    return any(readable_config(each).design.kind != "none" for each in experiments)
+
+
+def _of_experiment(*experiments: Experiment) -> list[str]:
+    """Return the changes that the settings of single runs do not show."""
+    old, new = map(readable_config, experiments)
+    was, now = old.experiment.replicates, new.experiment.replicates
+    changes = {
+        f"replicates {was} -> {now}": was != now,
+        "experiment.until changed": old.experiment.until != new.experiment.until,
+        "the uncertain inputs changed": old.uncertainty.identity() != new.uncertainty.identity(),
+        "comparison.cost changed": old.comparison.cost != new.comparison.cost,
+    }
+    return [text for text, is_so in changes.items() if is_so]
+
+
+def _files(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
     provenance = Provenance.of(stored_model(new.config["model"]))
     changes = provenance.changed_files(ledger.workspace, old.config, new.config)
     if old.environment.get("model_version") != new.environment.get("model_version"):
@@ -79,7 +103,6 @@ def _by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
             "simulation.steps": run.horizon,
             "experiment.seed": None if run.seed_is_given else run.seed,
             "experiment.seeds": given or None,
-            "replicates": run.replicate + 1,
         }
         for label, run in last.items()
     }

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.findings.findings import NextStep
+from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -19,41 +22,55 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
 
-def predecessor(session: Session) -> str | None:
-    """Return the last experiment of this command that has results, unless it is this one.
+def predecessors(session: Session) -> list[Experiment]:
+    """Return the earlier experiments of this command that have results, up to a finished one.
 
-    Ask before the experiment is registered.
+    Ask before the experiment is registered. If it is itself the latest, there are none.
     """
+    found = []
     for each in _of_this_command(session):
-        if each.state == State.FINISHED or (
+        is_finished = each.state == State.FINISHED
+        if is_finished or (
             each.state in ENDED and any(r.is_finished for r in session.ledger.runs_of(each.name))
         ):
-            return None if each.name == session.name else each.name
-    return None
+            if each.name == session.name:
+                break
+            found.append(each)
+            if is_finished:
+                break
+    return found
 
 
-def _of_this_command(session: Session) -> Iterator[Experiment]:
-    """Yield the experiments that had its name or, without one, its command. The latest is first."""
+def _of_this_command(session: Session) -> list[Experiment]:
+    """Return the experiments that had its name or, without one, its command. The latest is first.
+
+    A new command follows the model's last experiment, if the model was edited since.
+    """
     config, everyone = session.config, session.ledger.experiments()
     generated = re.compile(rf"{re.escape(config.experiment.title)}-[0-9a-f]{{8}}")
+    if not generated.fullmatch(session.name):
+        return [e for e in everyone if session.name in (e.name, e.environment.get(FORMER_NAME))]
     program, code = getattr(config, "program", None), getattr(config, "code", None)
-    is_latest = True
-    for each in everyone:
-        if session.name in (each.name, each.environment.get(FORMER_NAME)):
-            yield each
-        elif generated.fullmatch(session.name) and generated.fullmatch(each.name):
-            if each.config.get("program") != program:
-                continue
-            is_edited, is_latest = is_latest and each.config.get("code") != code, False
-            if is_edited or command_of(each) == config.output.command:
-                yield each
+    alike = [
+        e for e in everyone if generated.fullmatch(e.name) and e.config.get("program") == program
+    ]
+    same = [e for e in alike if e.name == session.name or command_of(e) == config.output.command]
+    return same or [each for each in alike[:1] if each.config.get("code") != code]
 
 
-def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
-    """Tell how each point's results differ from those of an earlier experiment."""
-    earlier, after = session.ledger.experiment(old), outcome.results.records
-    if earlier is None or not outcome.counts[State.FINISHED]:
+def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Experiment]) -> None:
+    """Tell how each point differs from the last of its `predecessors`, or a mended one from the last good one."""
+    if not earlier or not outcome.counts[State.FINISHED]:
         return
+    old = earlier[-1] if outcome.state == earlier[-1].state == State.FINISHED else earlier[0]
+    try:
+        _compare(session, outcome.results.records, find_experiment(session.ledger, old.name))
+    except QuorumlabError as error:  # it is deleted or damaged, which must not cost today's answer
+        session.warn(f"not compared with {old.name}: {error}")
+
+
+def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) -> None:
+    old = earlier.name
     if method_of(session.config).explores or method_of(readable_config(earlier)).explores:
         session.listener.note(
             f"not compared with {old}, because the runs of a search or a calibration are no sample. "

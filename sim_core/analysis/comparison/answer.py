@@ -299,7 +299,7 @@ def _without_finding(
     if n := sum(
         c.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(c.caution) for c in rest
     ):
-        counted += f"; {n} with a caution"
+        counted += f"; {n} with a caution, which the report gives"
     baseline, scope = rest[0].baseline, _scope(rest, is_part=is_part)
     which = "other" if len(rest) < len(comparisons) else "all"
     return [

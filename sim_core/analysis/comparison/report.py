@@ -152,14 +152,19 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
 def compare_pairs(
     runs: Sequence[RunRecord], places: Sequence[tuple[str, str, str]], question: Question
 ) -> tuple[Comparison, ...]:
-    """Return one family of comparisons, each given by its point, its baseline and its metric."""
+    """Return one family of comparisons, each given by its point, its baseline and its metric.
+
+    One whose pairs are all equal could never be significant, so it weakens no other (Tarone 1990).
+    """
     records, needed_metrics = per_draw(runs), {metric for *_, metric in places}
     metrics = tuple(m for m in question.metrics if directed([m]).keys() <= needed_metrics)
     labels = list(dict.fromkeys(record.label for record in records))
     columns = {c.metric: c for c in _columns(records, labels, replace(question, metrics=metrics))}
     found = [(columns[m], columns[m].evidence(label, baseline)) for label, baseline, m in places]
-    adjusted = holm([evidence.found.p for _, evidence in found])
+    tests = [evidence.found for _, evidence in found]
+    adjusted = holm([test.p if test.sd or test.difference else None for test in tests])
     n_tests = sum(p is not None for p in adjusted)
+    adjusted = [test.p if p is None else p for test, p in zip(tests, adjusted, strict=True)]
     return tuple(
         _judged(*each, p, n_tests, question) for each, p in zip(found, adjusted, strict=True)
     )

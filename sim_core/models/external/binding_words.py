@@ -105,5 +105,5 @@ def _of_a_step(binding: Binding) -> str:
 
 def own_way_advice(program: str, method: str) -> str:
     """Return how to choose between a class's own method and its steps."""
-    name = name_of(program)
-    return f"To use it, name {name}.{method} in --model, and otherwise {name}.step."
+    name = program.rpartition(":")[2]
+    return f"To end this warning, write {name}.step for {name} where you name the model, or {name}.{method} to use it."

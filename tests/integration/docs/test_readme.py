@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pandas as pd
 import pytest
 
@@ -20,7 +22,7 @@ def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed-1.5 is better" in output
     assert "fast is better" in output
-    assert "halved is higher" in output
+    assert re.search(r"example-\w+: 2 points, 40 runs", output), "the study is the last sweep"
     waits = pd.read_csv(program.folder / "results.csv").groupby("label")["wait"].mean()
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
     assert waits["fast"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)

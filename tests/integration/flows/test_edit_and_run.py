@@ -62,13 +62,16 @@ def typing(keys, *arguments):
 
 def test_the_same_command_says_what_an_edit_has_done():
     sweep("1,2")
-    edit("delay = 0", "delay = 10")
+    sweep("5")  # neither another question nor a broken version is what came before
+    edit("delay = 0", "delay = 0 / (2 - staff)")
+    assert "3 runs now fail, at staff-2" in sweep("1,2").out
+    edit("delay = 0 / (2 - staff)", "delay = 10")
     said = sweep("1,2").out
     assert "model.py changed\n• wait is worse than before at both points" in said
     assert re.search(r"staff-2 +wait +32\.3 +42\.3 +\+10", said)
     assert " against experiment-" not in sweep("1,2").out
     edit("delay = 10", "delay = 5 + 5")
-    assert "model.py changed. No result has moved\n" in sweep("1,2").out
+    assert "model.py changed. No metric has moved\n" in sweep("1,2").out
 
 
 def test_today_against_yesterday():
@@ -87,7 +90,7 @@ def test_today_against_yesterday():
     assert both.out.splitlines()[:2] == said.splitlines()[:2]
     assert {*pd.read_csv("b.csv").baseline} == {"monday/staff-1"}, "as released"
     assert "wait" in call("compare", "--against", "monday", "--metric", "wiat").err
-    assert re.search(r"monday .* \d\d:\d\d +staff=1,2,3", call("status").out)
+    assert re.search(r"tuesday .* \d\d:\d\d +staff=1\.\.4 +model.py changed", call("status").out)
 
 
 def test_a_failed_name_is_free_and_a_finished_one_is_not():
@@ -162,3 +165,11 @@ def test_an_older_project_keeps_its_default_and_is_told_of_its_model():
         0,
         True,
     )
+
+
+def test_the_first_study_of_a_project_is_the_last_sweep():
+    sweep("1,2", "experiment.name=e")
+    call("init", "--model", "model.py:simulate")
+    said = attempt("+study=example", "experiment.replicates=3").out
+    assert "6 of 6 runs finished (6 reused)" in said
+    assert "default_model" not in said

@@ -48,5 +48,9 @@ def format_error(raised: BaseException) -> str:
     error = raised.__cause__ if isinstance(raised.__cause__, StopIteration) else raised
     text = f"{type(error).__name__}: {error}".rstrip(": ")[:MAX_ERROR]
     frames = traceback.extract_tb(error.__traceback__)
+    if isinstance(error, SyntaxError) and error.filename and error.text:
+        frames.append(
+            traceback.FrameSummary(error.filename, error.lineno, "<module>", line=error.text)
+        )
     own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB, WORKER))]
     return "\n".join([text, *("  {}:{} in {}: {}".format(*frame) for frame in own[-MAX_FRAMES:])])

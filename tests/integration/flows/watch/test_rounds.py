@@ -104,11 +104,13 @@ def test_each_kind_of_save_gives_a_new_answer(project):
         assert (said.count("saved: "), sums(project)[-1]) == (1, expected), said
         assert "unused.csv" not in said.partition("──")[0]
     assert "from 23,451" in said
+    save("model.py", "import time", "import time  # a comment")
+    assert "nothing has changed" in until(process)
     save("helper.py", "3, 0", "7, 600")
     until(process, "simulating")
     save("helper.py", "7, 600", "8, 0")
     until(process)
-    assert "SyntaxError" in end(process)
+    assert "10 * outside + }" in end(process), "the line of the syntax error"
     assert sums(project) == [11111, 23456, 28456]
 
 

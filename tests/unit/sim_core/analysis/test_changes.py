@@ -7,8 +7,10 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.courses import course_of
 from quorumlab.sim_core.analysis.regression import compare_versions, same_points
 from quorumlab.sim_core.findings.of_changes import findings_of_changes
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric
 from tests.support.statistics.run_records import record, records
 
 SEEDS = np.arange(5.0)
@@ -53,7 +55,7 @@ def test_better_and_worse_points_are_both_told():
 def test_equal_runs_are_one_line(values):
     _, answer = told(sweep(wait=[values]), sweep(wait=[values]))
     assert (answer.heading, answer.statements, answer.notes) == (
-        "edit. No result has moved",
+        "edit. No metric has moved",
         (),
         (),
     )
@@ -89,4 +91,42 @@ def test_numbered_and_renamed_points_are_matched_by_their_values():
         return [record(label, 0, {}, point={"x": x}) for label, x in values.items()]
 
     before, after = points(p1=1, p2=2, low=5, a=7), points(p1=2, p2=3, low=6, b=7)
-    assert same_points(before, after) == {"p1": "p2", "low": "low", "b": "a"}
+    assert same_points(before, after, is_design=True) == {"p1": "p2", "low": "low", "b": "a"}
+    assert same_points(before, after, is_design=False)["p1"] == "p1"
+
+
+def test_metrics_that_have_not_moved_weaken_no_test():
+    found, answer = told(
+        sweep(wait=[SEEDS], idle=[SEEDS]), sweep(wait=[4 + 4 * SEEDS], idle=[SEEDS]), "wait", "idle"
+    )
+    assert found.comparisons[0].p_adjusted == pytest.approx(
+        stats.ttest_1samp(4 + 3 * SEEDS, 0).pvalue
+    )
+    assert answer.texts[1] == "as before: idle"
+
+
+def test_a_new_unit_is_no_improvement():
+    def runs(values, unit):
+        return [
+            replace(r, meanings=Meanings({"wait": Metric(unit=unit)})) for r in sweep(wait=[values])
+        ]
+
+    found, answer = told(runs(600 + SEEDS, "s"), runs((1200 + SEEDS) / 60, "min"))
+    assert (found.comparisons, answer.heading) == ((), "edit. No metric can be compared")
+    assert "wait (s, now min)" in answer.texts[0]
+
+
+def test_one_common_seed_does_not_hide_the_others():
+    def runs(*seeds):
+        return [
+            record("a", k, {"wait": s}, seed=s, seed_is_given=True) for k, s in enumerate(seeds)
+        ]
+
+    assert "from 2 to 167" in told(runs(1, 2, 3), runs(1, 200, 300))[1].texts[0]
+
+
+def test_a_curve_that_ends_as_before_is_named():
+    def runs(*curve):
+        return [record("a", 0, {"wait": 3}, courses={"wait": course_of(np.array(curve))})]
+
+    assert "the curve of wait has changed" in told(runs(1.0, 3), runs(9.0, 3))[1].texts[0]
