@@ -7,6 +7,8 @@ import os
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
+from importlib import import_module
 from pathlib import Path
 
 from rich.console import Console
@@ -21,12 +23,14 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.models.external.model import External, ExternalSettings
+from quorumlab.sim_core.models.external.pool import close_spares, expect_next_version
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import forget_held
-from quorumlab.tasks.execution.process_executor import spare_workers
+from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import Session
@@ -96,6 +100,7 @@ class Watch:
         self._told: set[str] = set()
         self._last: tuple[object, str] | None = None
         """The settings and the key of the last round, if it has finished."""
+        self._preparations: list[Preparation] = []
 
     def run(self) -> None:
         """Go on until Ctrl-C.
@@ -109,7 +114,9 @@ class Watch:
             with spare_workers() as start_workers:
                 while True:
                     is_over = self._round()
-                    start_workers()
+                    start_workers(self._preparations)
+                    for prepare in self._preparations:
+                        prepare()
                     if is_over:
                         self._made.thin_out(self._console)
                         gc.collect()
@@ -119,6 +126,7 @@ class Watch:
                     except KeyboardInterrupt:
                         return
         finally:
+            close_spares()
             if names := self._made.names():
                 self._console.print(for_terminal(f"kept: {', '.join(names)}"))
 
@@ -147,6 +155,7 @@ class Watch:
         finally:
             self._told = shown.notes or self._told
             if (session := shown.session) is not None:
+                self._preparations = _preparations(session.config)
                 self._made.add(
                     session.workspace.folder,
                     session.name,
@@ -188,6 +197,13 @@ class Watch:
                 path not in known and (path.suffix not in SOURCES or self._inputs.is_output(path))
             )
         )
+
+
+def _preparations(config: ExperimentConfig) -> list[Preparation]:
+    """Return what this process and its workers can do for the next round, before the save."""
+    if not isinstance(config, ExternalSettings):
+        return []
+    return [partial(expect_next_version, config), partial(import_module, External.__module__)]
 
 
 def _named(files: list[Path]) -> str:

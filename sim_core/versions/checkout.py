@@ -11,7 +11,7 @@ import stat
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from functools import cached_property
 from itertools import islice
 from operator import attrgetter
@@ -60,15 +60,20 @@ class Checkout:
     Nothing here lists, writes or removes through a link.
     """
 
-    def __init__(self, version: Version, store: VersionStore) -> None:
-        """Write the copy to a temporary folder.
+    def __init__(
+        self, version: Version, store: VersionStore, replaced: Checkout | None = None
+    ) -> None:
+        """Write the copy to a temporary folder: a new one, or that of the copy that it replaces.
 
         Raises:
             WorkspaceError: the stored version is incomplete.
             FileWriteError: the temporary folder is full.
         """
         self.version, self._store = version, store
-        self.top, self.close = new_folder(self)
+        self._replaced = replaced  # the folder lives as long as its first owner
+        self.top: Path
+        self.close: Callable[[], object]
+        self.top, self.close = (replaced.top, replaced.close) if replaced else new_folder(self)
         self.own_folder = self.top / BYTECODE
         """For quorumlab's files. Like all bytecode, it is no output and stays between runs."""
         self.project, self.start = store.root_of(version), store.start_of(version)
@@ -224,7 +229,9 @@ class Checkout:
             self._are_stamps_saved = True
 
     def _fill(self) -> None:
-        self.own_folder.mkdir()
+        self.own_folder.mkdir(exist_ok=True)
+        for earlier in set(self.top.iterdir()) - {self.own_folder}:
+            remove(earlier)
         for entry in self.version.entries(self.project):
             self._add(self.mirrored(absolute(entry.name, self.project)), entry)
         listed = {folder / name for folder, names in self._entries.items() for name in names}

@@ -23,25 +23,29 @@ from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 WORKER = "quorumlab.tasks.execution.worker_process"
-USERS_MODELS = "quorumlab.sim_core.models.external.model"
+Preparation = Callable[[], object]
 
 
 class Worker(ChildProcess):
     """One worker process. It stores nothing, so it may be killed at any time."""
 
-    def __init__(self, nice: int, *modules: str) -> None:
-        """Start the process. It imports the modules, and waits for `begin`.
+    def __init__(self, nice: int) -> None:
+        """Start the process. It waits for `begin`.
 
         Raises:
             ServiceUnavailable: the system starts no process.
         """
         self.nice = nice
         try:
-            super().__init__(
-                WORKER, str(nice), *modules, environment=os.environ | WORKER_ENVIRONMENT
-            )
+            super().__init__(WORKER, str(nice), environment=os.environ | WORKER_ENVIRONMENT)
         except OSError as error:
             raise ExecutorStartError(what="a worker process", reason=error) from error
+
+    def prepare(self, preparations: Sequence[Preparation]) -> None:
+        """Have it call some functions, before `begin`."""
+        with contextlib.suppress(OSError):  # a dead one is not used
+            for preparation in preparations:
+                self.connection.send(preparation)
 
     def begin(self, log: LogTarget | None) -> None:
         """Give it the log and the variables of its experiment."""
@@ -63,16 +67,16 @@ class Worker(ChildProcess):
 
 
 class _Spares:
-    """Workers that are started ahead, as many as the last executor had. None has seen a model."""
+    """Workers that are started ahead, as many as the last executor had. None has run a model."""
 
     def __init__(self) -> None:
         self.ready: list[Worker] = []
         self.n_wanted = self.nice = 0
 
-    def start(self) -> None:
-        self.ready += [
-            Worker(self.nice, USERS_MODELS) for _ in range(self.n_wanted - len(self.ready))
-        ]
+    def start(self, preparations: Sequence[Preparation]) -> None:
+        while len(self.ready) < self.n_wanted:
+            self.ready.append(Worker(self.nice))
+            self.ready[-1].prepare(preparations)
 
     def take(self, log: LogTarget | None) -> Worker:
         while self.ready and (self.ready[-1].nice != self.nice or self.ready[-1].wait(0)):
@@ -86,7 +90,7 @@ _spares: ContextVar[_Spares] = ContextVar("spares")
 
 
 @contextlib.contextmanager
-def spare_workers() -> Iterator[Callable[[], None]]:
+def spare_workers() -> Iterator[Callable[[Sequence[Preparation]], None]]:
     """Yield a function that starts the workers of the next experiment in this block."""
     token = _spares.set(spares := _Spares())
     try:

@@ -1,7 +1,7 @@
 """A worker of `executor=processes`: simulates jobs and streams the results back.
 
-The driver sends its log and variables, and then lists of jobs. The worker sends each result, and
-`None` when the jobs are done.
+The driver may send functions that prepare the worker. Then it sends its log and variables, and lists
+of jobs. The worker sends each result, and `None` when the jobs are done.
 It waits while the socket is full, and exits as soon as the socket closes.
 Keep the imports few, so that workers stay small and start fast.
 """
@@ -14,7 +14,6 @@ import queue
 import sys
 import threading
 import traceback
-from importlib import import_module
 from multiprocessing.connection import Connection
 from typing import Any
 
@@ -27,12 +26,12 @@ from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 def main() -> None:
     """Serve the socket until the driver closes it."""
-    driver, (nice, *modules) = from_parent()
+    driver, (nice,) = from_parent()
     os.nice(int(nice))
-    for name in modules:
-        import_module(name)
     try:
-        log, variables = driver.recv()
+        while callable(message := driver.recv()):
+            message()
+        log, variables = message
     except (EOFError, OSError):  # the driver is gone
         return
     os.environ.update(variables)

@@ -8,16 +8,19 @@ import sys
 import time
 import weakref
 from collections.abc import Callable, Hashable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
 from quorumlab.sim_core.models.external.editing import EditedFiles
 from quorumlab.sim_core.models.external.isolation import Forks
 from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.signatures import signature_of
+from quorumlab.sim_core.models.external.spare import Spare
+from quorumlab.sim_core.models.external.worker.calling.head_start import HEAD_START
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
@@ -40,7 +43,10 @@ class Host:
         self.key, self._job = _key_of(settings), settings.hydra.job
         self._inherited: dict[str, str] = {}
         """The environment of this process when the model's was started."""
-        self.store, self.checkout = store, Checkout(version, store)
+        self._spare = spare = _spares.pop(self.key, None)
+        if spare is not None:
+            spare.await_pause()
+        self.store, self.checkout = store, Checkout(version, store, spare and spare.checkout)
         self.written = WrittenFiles(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
@@ -79,9 +85,10 @@ class Host:
             self.checkout.reset()
             self.checkout.edit(self._for_import)
             began = time.monotonic()
-            self._process, self.is_clean = self._start(), False
+            spare, self._spare = self._spare, None
+            self._process, self.is_clean = self._start(spare), False
             self.description = self._process.description
-            self.start_seconds = time.monotonic() - began
+            self.start_seconds = time.monotonic() - began + (spare.import_seconds if spare else 0)
             self._stop = weakref.finalize(self, self._process.close)
             if self._isolation == "none":
                 self.checkout.settle()
@@ -175,21 +182,35 @@ class Host:
     def close(self) -> None:
         """End the process and remove the copy."""
         self._stop()
-        self.checkout.close()
+        (self._spare or self.checkout).close()
 
-    def _start(self) -> ModelProcess:
+    def as_spare(self) -> Spare:
+        """Start a process that waits in this copy for the next version."""
+        return Spare(self.checkout, self._new_process({HEAD_START: "1"}), self._conditions())
+
+    def _conditions(self) -> object:
+        """Return what, beyond `key`, decides how a process starts and which modules it finds."""
+        version = self.checkout.version
+        names = sorted(version.files), version.folders, version.modules
+        variables = {k: v for k, v in os.environ.items() if not k.startswith("QUORUMLAB_")}
+        return self.checkout.root, self.checkout.cwd, names, self._isolation, variables
+
+    def _new_process(self, variables: dict[str, str]) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
         root = str(checkout.project)
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
-        self._inherited = dict(os.environ)
-        variables = self._job.fixed() | {
-            COPY: json.dumps(copy | {"isolation": self._isolation}),
-            "PWD": str(checkout.cwd),
-        }
+        variables = (
+            variables
+            | self._job.fixed()
+            | {
+                COPY: json.dumps(copy | {"isolation": self._isolation}),
+                "PWD": str(checkout.cwd),
+            }
+        )
         python = self.python and (
             str(version.start / self.python) if "/" in self.python else self.python
         )
-        process = ModelProcess(
+        return ModelProcess(
             python,
             self._program_in_copy(),
             checkout.cwd,
@@ -197,6 +218,11 @@ class Host:
             checkout.own_folder,
             self._job.without_secrets,
         )
+
+    def _start(self, spare: Spare | None) -> ModelProcess:
+        checkout, version = self.checkout, self.checkout.version
+        self._inherited = dict(os.environ)
+        process = (spare and spare.resume(self._conditions())) or self._new_process({})
         try:
             found = process.description["libraries"]
         except ModelFailed as error:
@@ -245,6 +271,7 @@ class Host:
 
 MAX_HOSTS = 4
 _hosts: dict[Hashable, Host] = {}
+_spares: dict[Hashable, Spare] = {}
 
 
 def _key_of(settings: ExternalSettings) -> Hashable:
@@ -279,6 +306,22 @@ def host_of(settings: ExternalSettings) -> Host:
         version = store.version(settings.frozen)
         adopt(host := Host(settings, version, store), version)
     return host
+
+
+def expect_next_version(settings: ExternalSettings) -> None:
+    """Have the libraries of a Python model imported now, for the next host that is made."""
+    location, _ = parts_of(settings.program) or ("", "")
+    with suppress(QuorumlabError):  # the next host reports what is still wrong then
+        if location.endswith(".py") and (key := _key_of(settings)) not in _spares:
+            close_spares()
+            store = VersionStore(settings.workspace)
+            _spares[key] = Host(settings, store.version(settings.frozen), store).as_spare()
+
+
+def close_spares() -> None:
+    """End the processes of `expect_next_version`."""
+    while _spares:
+        _spares.popitem()[1].close()
 
 
 def take_host(settings: ExternalSettings) -> Host:

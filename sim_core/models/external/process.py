@@ -136,8 +136,20 @@ class ModelProcess:
             raise
         return cast("Description", description)
 
+    def send(self, request: Request) -> None:
+        """Send a request without waiting. `ask` with `is_sent` then yields the responses."""
+        assert self._process.stdin is not None
+        with suppress(BrokenPipeError):  # the process has exited, which `ask` reports
+            self._process.stdin.write(json.dumps(request).encode() + b"\n")
+            self._process.stdin.flush()
+
     def ask(
-        self, request: Request, poll: Callable[[], None], max_mb: float | None = None
+        self,
+        request: Request,
+        poll: Callable[[], None],
+        max_mb: float | None = None,
+        *,
+        is_sent: bool = False,
     ) -> Iterator[Response]:
         """Send a request and yield the responses, calling `poll` periodically.
 
@@ -148,12 +160,10 @@ class ModelProcess:
         """
         self._output.replace()
         self._step[0] = (request.get("resume") or {}).get("step", 0)
-        assert self._process.stdin is not None
         finished, self._is_answering = False, True
         try:
-            with suppress(BrokenPipeError):  # the process has exited, which is reported below
-                self._process.stdin.write(json.dumps(request).encode() + b"\n")
-                self._process.stdin.flush()
+            if not is_sent:
+                self.send(request)
             for line in self._lines(poll, max_mb):
                 response = json.loads(line)
                 finished = "done" in response or "error" in response

@@ -66,6 +66,14 @@ def may_use_numpy() -> bool:
     )
 
 
+def is_library(name: str) -> bool:
+    """Return whether a top-level module is part of Python or of an installed package."""
+    place = _place_of(name)
+    if place is None:
+        return name in sys.modules or name in sys.builtin_module_names
+    return not is_own_file(str(place))
+
+
 def _place_of(name: str) -> Path | None:
     """Return a top-level module's file or folder, without importing it."""
     with suppress(ImportError, ValueError, AttributeError):  # made at run time

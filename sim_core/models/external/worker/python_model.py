@@ -7,7 +7,7 @@ import os
 import sys
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -71,12 +71,14 @@ class PythonModel:
         self.module: Any = None
         """The import that runs may share."""
         self.seeds = Seeds()
+        self.before_import: Callable[[str], None] = lambda _: None
         self._adapters: dict[tuple[str, str], Function] = {}
 
     def _load(self) -> Any:
         watch_indexes()
         if not self.module_name:
             self.module_name, self.import_root = locate(self.location), sys.path[0]
+            self.before_import(self.location)
         return load(self.location, self.module_name)
 
     def describe(self) -> Description:

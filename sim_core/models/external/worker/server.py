@@ -13,14 +13,17 @@ import gc
 import json
 import os
 import resource
+import signal
 import sys
 import tempfile
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import IO, NoReturn, cast
 
 from . import opened
+from .calling.head_start import HEAD_START, import_libraries_and_wait
 from .calling.loading import ImportedTwice
 from .ending import (
     THREAD_STOPPED,
@@ -36,6 +39,7 @@ from .libraries import copy, import_from_copy
 from .messages import Request, Response
 from .position import share_position
 from .protocol import PRINTED, WORKER, format_error
+from .python_model import PythonModel
 from .target import Target
 from .watcher import exit_like, start_watcher
 
@@ -61,6 +65,9 @@ def main(target: str, mode: str = "") -> None:
     import_from_copy()
     opened.install()
     model = Target(target)
+    if os.environ.pop(HEAD_START, "") and isinstance(model.python, PythonModel):
+        reply = partial(send_and_wait, responses, requests)
+        model.python.before_import = partial(import_libraries_and_wait, reply=reply)
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
@@ -191,6 +198,13 @@ def send(stream: IO[bytes], message: Request | Response, end: bytes = b"\n") -> 
     """Write one line of JSON. NaN and infinities are written as Python reads them."""
     stream.write(json.dumps(message).encode() + end)
     stream.flush()
+
+
+def send_and_wait(responses: IO[bytes], requests: IO[bytes], message: Response) -> None:
+    """Send a response, and wait for the next request. Without one, the watcher ends this process."""
+    send(responses, message)
+    if not requests.readline():
+        signal.pause()
 
 
 def cpu_seconds() -> float:

@@ -3,6 +3,7 @@
 import json
 import signal
 import sqlite3
+import time
 from contextlib import closing
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import pytest
 
 from tests.support.commands.program import Program, call_prefect
 from tests.support.commands.projects import write
+from tests.support.services.slurm import wait_until
 
 MODEL = """
 import time
@@ -141,3 +143,38 @@ def test_it_deletes_all_parts_of_its_own_experiments_and_no_others(project, pref
     assert len(flows.json()) == 5
     stored = {path.read_text() for path in Path("workspace/versions/files").iterdir()}
     assert stored & {*"12345"} == {*"1245"}
+
+
+LIBRARY = """
+import os, time
+BORN, MODE, RELEASE = time.time(), int(os.environ.get("MODE", 1)), 1
+with open(os.path.dirname(__file__) + "/../imports.txt", "a") as log:
+    log.write("x")
+"""
+WITH_LIBRARY = """import heavy
+SAVED = 0
+def simulate(a=0):
+    return {"sum": 1000 * (heavy.BORN < SAVED) + 100 * heavy.MODE + 10 * heavy.RELEASE + 1}
+"""
+
+
+def test_libraries_are_imported_before_the_save_unless_that_changes_a_result(project):
+    library = project.folder.parent / "site-packages/heavy/__init__.py"
+    write({library: LIBRARY, "model.py": WITH_LIBRARY})
+    project.environment["PYTHONPATH"] = str(library.parents[1])
+    log, n_imports = library.parent.with_name("imports.txt"), 2
+    until(process := project.start(*RUN, *ALONE, "executor=processes", "--watch"))
+    for change, first_line, expected, n_new_imports in [
+        ({}, "", 1111, 0),
+        ({library: LIBRARY.replace(", 1\n", ", 2 \n")}, "", 121, 2),
+        ({}, "import os; os.environ['MODE'] = '3'\n", 321, 2),
+    ]:
+        n_imports += 2  # for the driver and the worker
+        wait_until(lambda n=n_imports: len(log.read_text()) == n)
+        write(change)
+        text = WITH_LIBRARY.replace("SAVED = 0", f"SAVED = {time.time()}")
+        write({"model.py": first_line + text})
+        until(process)
+        n_imports += n_new_imports
+        assert sums(project)[-1] == expected
+    end(process)

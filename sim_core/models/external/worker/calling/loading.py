@@ -56,7 +56,7 @@ def locate(location: str) -> str:
         sys.path.insert(0, str(Path.cwd()))
         return location
     path = Path(location).absolute()
-    root = _import_root(path)
+    root = import_root(path)
     sys.path.insert(0, str(root))
     for name in sys.modules.keys() - {"__main__", "random"}:
         if (root / f"{name}.py").exists():  # the user's resource.py, not the one that we imported
@@ -74,7 +74,7 @@ def later_folders(root: Path, module: str, folders: list[Path]) -> list[Path]:
     return [folder for folder in folders if not (folder / f"{package}.py").exists()]
 
 
-def _import_root(path: Path) -> Path:
+def import_root(path: Path) -> Path:
     """Return the folder above a file's package, or the file's own if it is written as a script."""
     level, imported = 0, set()
     for node in ast.walk(ast.parse(path.read_bytes(), str(path))):

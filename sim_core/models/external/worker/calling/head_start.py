@@ -1,0 +1,79 @@
+"""Import the libraries with which a model's file begins, before its next version is saved.
+
+The process is an ordinary one that pauses in the middle of the model's import. None of the user's
+code has run by then, so it goes on exactly as a new process would.
+"""
+
+from __future__ import annotations
+
+import ast
+import importlib
+import os
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from .. import opened
+from ..libraries import copy, is_library
+from ..messages import Response
+from ..protocol import Unusable
+from .loading import import_root
+
+HEAD_START = "QUORUMLAB_HEAD_START"
+"""Variable that asks for the pause."""
+Reply = Callable[[Response], None]
+"""Sends a response, and waits for the next request."""
+
+
+def import_libraries_and_wait(location: str, reply: Reply) -> None:
+    """Reply when the libraries are imported, and again when the copy has got its new version.
+
+    Raises:
+        Unusable: a new process would import something else.
+    """
+    began, folder, file = time.time(), Path.cwd(), Path(location).absolute()
+    root, statements, read = import_root(file), list(_first_imports(file)), opened.report()["read"]
+    exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 # nosec B102 - the model's own imports
+    inputs = _loaded_files() | (opened.report()["read"].keys() - read.keys())
+    inputs = {path for path in inputs if not path.startswith(("/proc/", "/sys/"))}
+    has_moved = Path.cwd() != folder
+    reply({"done": True, "isolation_seconds": time.time() - began})
+    os.chdir(folder)  # it was made anew
+    importlib.invalidate_caches()
+    is_alike = list(_first_imports(file))[: len(statements)] == statements
+    if has_moved or not is_alike or import_root(file) != root or _last_change(inputs) >= began:
+        raise Unusable("the libraries must be imported again")
+    reply({"done": True})
+
+
+def _first_imports(file: Path) -> Iterator[str]:
+    """Yield the statements that Python executes first, as long as they only import libraries."""
+    root = import_root(file)
+    packages = [root / folder / "__init__.py" for folder in file.relative_to(root).parents][-2::-1]
+    for source in filter(Path.is_file, [*packages, file]):
+        tree = ast.parse(source.read_bytes())
+        for node in tree.body[ast.get_docstring(tree) is not None :]:
+            if isinstance(node, ast.Import):
+                modules = [alias.name for alias in node.names]
+            elif isinstance(node, ast.ImportFrom) and not node.level:
+                modules = [str(node.module)]
+            else:
+                return
+            if not all(is_library(module.partition(".")[0]) for module in modules):
+                return
+            yield ast.unparse(node)
+
+
+def _loaded_files() -> set[str]:
+    """Return the files of all modules, and the folders in which packages are installed."""
+    files = {getattr(each, "__dict__", {}).get("__file__") for each in list(sys.modules.values())}
+    return {
+        *filter(None, files),
+        *(each for each in sys.path if not each.startswith(copy()["top"])),
+    }
+
+
+def _last_change(paths: set[str]) -> float:
+    with opened.unnoticed():
+        return max(path.stat().st_ctime for path in map(Path, paths) if path.exists())
