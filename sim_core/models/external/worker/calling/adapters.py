@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import Values
+from ..protocol import Values, doubt
+from ..reading.mesa_names import private
 from . import arguments
 from .arguments import (
     EMPTY,
@@ -129,7 +130,7 @@ class Steps(Function):
         self.scenario = _scenario_of(factory, self.parameters.get("scenario"))
         self.of_class, self.of_step = self.parameters, _needed_by_step(factory)
         if self.scenario is not None:
-            defaults = dict(self.scenario._scenario_defaults, rng=None)  # noqa: SLF001
+            defaults = dict(_defaults_of(self.scenario), rng=None)
             self.of_class = {
                 k: v for k, v in self.of_class.items() if k not in ("scenario", *defaults)
             }
@@ -177,7 +178,27 @@ class Steps(Function):
         """Return the model ready for its first step."""
         simulator = self.new_simulator()
         model = self.make(given, request, simulator=simulator)
-        return Driver(model, request, self.parameters, simulator, self.step_caller(given, request))
+        call_step = self.step_caller(given, request)
+        driver = Driver(model, request, self.parameters, simulator, call_step)
+        if unused := self._unused_defaults(given):
+            text = "Runs take the defaults of the scenario's class, but the model's default scenario has {subjects}"
+            advice = "To use these values, set them with parameters.NAME=VALUE."
+            driver.report.warn(doubt("default-scenario", text, unused, advice))
+        return driver
+
+    def _unused_defaults(self, given: Values) -> list[str]:
+        """Return the values in `scenario=Scenario(n=5)` for which a run has those of the class."""
+        if self.scenario is None:
+            return []
+        default = parameters_of(self.factory)["scenario"].default
+        own = vars(default) if isinstance(default, self.scenario) else {}
+        return [
+            f"{name}={own[name]!r:.40}"
+            for name, usual in _defaults_of(self.scenario).items()
+            if name != "rng"
+            and repr(own.get(name, usual)) != repr(usual)
+            and (name not in given or repr(converted(given[name], usual)) == repr(usual))
+        ]
 
 
 def _needed_by_step(factory: Any) -> dict[str, Parameter]:
@@ -206,7 +227,15 @@ def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:
         *names.values(),
     ]
     classes = filter(inspect.isclass, candidates)
-    return next((each for each in classes if getattr(each, "_scenario_defaults", None)), None)
+    return next((each for each in classes if _defaults_of(each)), None)
+
+
+def _defaults_of(kind: type) -> Values:
+    """Return the parameters of a Mesa scenario class. Other classes have none."""
+    bases = [(base.__module__.partition(".")[0], base.__name__) for base in kind.__mro__[1:]]
+    if ("mesa", "Scenario") in bases:
+        return dict(private(kind, "_scenario_defaults", f"the scenario {kind.__name__}"))
+    return getattr(kind, "_scenario_defaults", {})
 
 
 class AgentPy(Function):

@@ -25,7 +25,8 @@ from ..reading.attributes import (
 from ..reading.collections_log import catch_up, clock_of, notes_of
 from ..reading.collectors import Collector, collectors_of, newest, random_state, undisturbed
 from ..reading.kept_tables import Table
-from ..reading.recorders import recorded, recorded_tables, recorder_of
+from ..reading.mesa_names import expect_records
+from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
 from ..reading.report import Report, summarise
 
 ONLY_AGENTS = doubt(
@@ -122,9 +123,7 @@ class Driver:
         if self.simulator is not None:
             self.simulator.run_for(1)
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
-            if recorder_of(self.model):
-                self._recorded_types()
-            self.model.run_for(1)
+            self._advance_mesa()
         else:
             returned = self.call_step(self.model)
             self.returned = (
@@ -146,6 +145,17 @@ class Driver:
         }
         return self._metrics(collected)
 
+    def _advance_mesa(self) -> None:
+        """Let one unit of time pass. Mesa 4 records after each `run_for`, also what is not due."""
+        if recorder := recorder_of(self.model):
+            self._recorded_types()
+            ways = (self.model.step, self.model.run_for)
+            are_alike = all(getattr(way, "__module__", None) == "mesa.model" for way in ways)
+            if are_alike and "step" in vars(self.model) and skips_steps(recorder):
+                self.model.step()
+                return
+        self.model.run_for(1)
+
     def final(self) -> Values:
         """Return the metrics at the end of the run."""
         if self.reported is None:
@@ -157,6 +167,8 @@ class Driver:
         )
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
+        if self.source == "recorder":
+            expect_all_read(self.model, self.report)
         return metrics
 
     def last_collected(self, final: Values) -> Values:
@@ -173,6 +185,7 @@ class Driver:
         """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
         self.members.expect_known(self.report)
         collectors, spares = collectors_of(self.model), Values()
+        expect_records(collectors, self.report)
         for each in self.collectors:
             catch_up(each.collector, self.model)
             if each.current is None or each.current is each.collector:

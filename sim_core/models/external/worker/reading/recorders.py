@@ -5,15 +5,37 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from ..protocol import Values
+from ..protocol import Values, doubt
 from .kept_tables import Table, tables_in
-from .report import summarise
+from .mesa_names import private
+from .report import Report, summarise
 
 
 def recorder_of(model: Any) -> Any:
     """Return the model's recorder, or None."""
+    return next(_recorders_of(model), None)
+
+
+def _recorders_of(model: Any) -> Iterator[Any]:
     held = getattr(model, "__dict__", {}).values()
-    return next((each for each in held if hasattr(type(each), "get_all_dataframes")), None)
+    return (each for each in held if hasattr(type(each), "get_all_dataframes"))
+
+
+def skips_steps(recorder: Any) -> bool:
+    """Return whether a recorder has a data set that starts late, or is not due in every step."""
+    configs = getattr(recorder, "configs", {}).values()
+    return any(config.start_time > 0 or config.interval > 1 for config in configs)
+
+
+def expect_all_read(model: Any, report: Report) -> None:
+    """Warn of recorded data sets that the final metrics lack."""
+    first, *others = (getattr(each, "configs", {}) for each in _recorders_of(model))
+    if ended := [k for k, each in first.items() if not each.enabled and each.end_time is not None]:
+        text = "No final metrics come from data sets that have reached their end_time: {subjects}"
+        report.warn(doubt("data-set-ended", text, ended, "Their tables have the earlier values."))
+    if unread := [name for configs in others for name in configs if name not in first]:
+        text = "Only the model's first recorder is read, which lacks {subjects}"
+        report.warn(doubt("second-recorder", text, unread, "Use one recorder for all data sets."))
 
 
 def recorded(recorder: Any) -> Values:
@@ -28,7 +50,7 @@ def recorded(recorder: Any) -> Values:
         if isinstance(data, dict):
             found = data
         elif hasattr(data, "shape"):
-            columns = zip(dataset._attributes, data.T.tolist())  # noqa: SLF001
+            columns = zip(_columns_of(dataset), data.T.tolist())
             found = {column: summarise(numbers) for column, numbers in columns}
         else:
             names = [key for row in (data or [])[:1] for key in row if key != "unique_id"]
@@ -48,6 +70,8 @@ def recorded_tables(
             continue
         if columns["time"][-1:] != [model.time]:
             for row in _present_rows(recorder.registry[name]):
+                if not columns["time"]:  # Mesa names the columns only after a first record
+                    columns = {key: [] for key in (*row, "time")}
                 for key, column in columns.items():
                     column.append(model.time if key == "time" else row.get(key))
         keys: Values = {"step": list(map(_whole, columns["time"]))}
@@ -57,10 +81,14 @@ def recorded_tables(
         yield name, Table({**keys, **own}, _whole(model.time))
 
 
+def _columns_of(dataset: Any) -> list[str]:
+    return list(private(dataset, "_attributes", f"the data set {dataset.name!r}"))
+
+
 def _present_rows(dataset: Any) -> list[Values]:
     data = dataset.data
     if hasattr(data, "shape"):
-        names = ("agent_id", *dataset._attributes)  # noqa: SLF001
+        names = ("agent_id", *_columns_of(dataset))
         return [dict(zip(names, (i, *row))) for i, row in zip(dataset.agent_ids, data.tolist())]
     return [data] if isinstance(data, dict) else list(data or ())
 

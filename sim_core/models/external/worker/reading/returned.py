@@ -14,6 +14,7 @@ from .attributes import FROM_ATTRIBUTES, all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
 from .kept_tables import Table, keep, tables_in
+from .mesa_names import expect_records
 from .report import MAX_SERIES, Report, attribute_of, dimensions_of, is_plain_dict
 
 
@@ -86,7 +87,9 @@ def _held_tables(
         members = Members()
         members.note(clock_of(holder, 0), found, every)
         members.expect_known(report)
-        yield from tables_of(holder, collectors_of(holder), members.tables, every)
+        collectors = collectors_of(holder)
+        expect_records(collectors, report)
+        yield from tables_of(holder, collectors, members.tables, every)
 
 
 def _has_attributes(value: Any) -> bool:

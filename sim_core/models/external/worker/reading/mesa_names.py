@@ -1,0 +1,45 @@
+"""The private names of Mesa that results depend on, and what to say if a version lacks one."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+from ..hooks import is_from
+from ..protocol import Unusable, Values, doubt
+from .report import Report
+
+CONTENTS = {
+    "_agent_records": "the metrics and tables of its agent_reporters",
+    "_agenttype_records": "the metrics and tables of its agenttype_reporters",
+    "_attributes": "the names of its columns",
+    "_scenario_defaults": "its parameters",
+}
+ADVICE = "Upgrade quorumlab, or use --python with an environment that has Mesa 3.5."
+
+
+def private(owner: Any, name: str, label: str) -> Any:
+    """Return a private attribute that a run cannot do without. `label` names its owner.
+
+    Raises:
+        Unusable: this version of Mesa does not have it.
+    """
+    if not hasattr(owner, name):
+        raise Unusable(f"{_missing(name, label)}. {ADVICE}")
+    return getattr(owner, name)
+
+
+def expect_records(collectors: Values, report: Report) -> None:
+    """Warn of Mesa's collectors that have reporters of agents, but no records that we can find."""
+    for label, collector in collectors.items():
+        for kind in ("agent", "agenttype") if is_from(type(collector), "mesa") else ():
+            name = f"_{kind}_records"
+            if getattr(collector, f"{kind}_reporters", None) and not hasattr(collector, name):
+                report.warn(
+                    doubt("mesa-name-missing", _missing(name, "{subject}"), [label], ADVICE)
+                )
+
+
+def _missing(name: str, label: str) -> str:
+    version = getattr(sys.modules.get("mesa"), "__version__", "of this version")
+    return f"In Mesa {version}, {label} has no `{name}`, so quorumlab cannot read {CONTENTS[name]}"

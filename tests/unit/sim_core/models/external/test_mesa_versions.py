@@ -1,0 +1,113 @@
+"""Other versions of Mesa, imitated by small classes."""
+
+from types import SimpleNamespace
+
+import mesa
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorumlab.sim_core.models.external.worker.calling.adapters import Steps
+from quorumlab.sim_core.models.external.worker.calling.stepping import Driver
+from quorumlab.sim_core.models.external.worker.protocol import Unusable
+from quorumlab.sim_core.models.external.worker.reading.report import Report
+from quorumlab.sim_core.models.external.worker.reading.returned import metrics_of
+
+REQUEST = {
+    "collect": {"attributes": []},
+    "binding": {"stop_when": "never", "read_again": (), "guessed": ()},
+    "classes": {},
+}
+Scenario = type("Scenario", (SimpleNamespace,), {"__module__": "mesa.scenarios"})
+
+
+class Recorder:
+    def __init__(self, name="sales", **changes):
+        usual = {"enabled": True, "start_time": 0, "interval": 1, "end_time": None}
+        self.configs = {name: SimpleNamespace(**usual | changes)}
+        self.registry = {name: SimpleNamespace(name=name, data={"sold": 7})}
+        self.times = []
+
+    def get_all_dataframes(self):
+        return {"sales": pd.DataFrame({"time": self.times})}
+
+
+class Recording:
+    """As in Mesa 4, the end of `run_for` records also what is not due."""
+
+    def __init__(self, **changes):
+        self.time, self.recorder, self.step = 0, Recorder(**changes), self.advance
+
+    def advance(self):
+        self.time += 1
+
+    def run_for(self, duration):
+        self.time += duration
+        self.recorder.times.append(self.time)
+
+    __module__ = advance.__module__ = run_for.__module__ = "mesa.model"
+
+
+def subjects(report, code):
+    return [name for each in report.warnings if each["code"] == code for name in each["subjects"]]
+
+
+@pytest.mark.parametrize(
+    ("reporters", "missing", "expected"),
+    [
+        ({"agent_reporters": {"w": "w"}}, "_agent_records", ["log"]),
+        ({"agenttype_reporters": {mesa.Agent: {"w": "w"}}}, "_agenttype_records", ["log"]),
+        ({"agent_reporters": {"w": "w"}}, "_agenttype_records", []),  # as in Mesa 2
+    ],
+)
+def test_missing_records_cost_a_warning_if_they_have_reporters(reporters, missing, expected):
+    model = SimpleNamespace(log=mesa.DataCollector(**reporters))
+    delattr(model.log, missing)
+    driver, of_call = Driver(model, REQUEST), Report()
+    list(driver.tables())
+    metrics_of(None, model, [], [], of_call)
+    assert subjects(driver.report, "mesa-name-missing") == expected
+    assert subjects(of_call, "mesa-name-missing") == expected
+
+
+def test_array_without_names_of_columns_is_refused():
+    model = Recording()
+    model.recorder.registry["sales"].data = np.ones((2, 2))
+    with pytest.raises(Unusable, match=r"data set 'sales' has no `_attributes`.*--python"):
+        Driver(model, REQUEST).step()
+
+
+def model_with(default):
+    class Model:
+        def __init__(self, scenario=default):
+            self.scenario = scenario
+
+    return Model
+
+
+def test_scenario_without_its_defaults_is_refused():
+    with pytest.raises(Unusable, match="scenario Town has no `_scenario_defaults`"):
+        Steps(model_with(type("Town", (Scenario,), {})))
+
+
+@pytest.mark.parametrize(("n", "expected"), [(3, ["n=50"]), (50, []), (8, [])])
+def test_unused_value_of_a_default_scenario_is_named(n, expected):
+    town = type("Town", (Scenario,), {"_scenario_defaults": {"n": 3, "size": 2}})
+    driver = Steps(model_with(town(n=50, size=2))).start({"n": n}, REQUEST)
+    assert subjects(driver.report, "default-scenario") == expected
+
+
+def test_data_set_that_was_never_due_has_only_the_last_state():
+    driver = Driver(Recording(start_time=10), REQUEST)
+    for _ in range(3):
+        driver.step()
+    assert dict(driver.tables())["sales"].columns == {"step": [3], "sold": [7], "time": [3]}
+
+
+def test_data_sets_without_final_metrics_are_named():
+    model = Recording(enabled=False, end_time=2)
+    model.other = Recorder("stock")
+    driver = Driver(model, REQUEST)
+    driver.final()
+    assert subjects(driver.report, "data-set-ended") == ["sales"]
+    assert subjects(driver.report, "second-recorder") == ["stock"]
