@@ -10,6 +10,7 @@ import re
 import tempfile
 import warnings
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,11 +19,14 @@ from rich.console import Console
 from quorumlab.flows.commands.run import launch_study
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
-from quorumlab.flows.config.model_objects import model_overrides
 from quorumlab.flows.config.overrides import override_value
-from quorumlab.flows.environment import CallersOutput, is_in_flow, worker_overrides
-from quorumlab.flows.load_results import chosen_workspace, load
+from quorumlab.flows.environment import CallersOutput
+from quorumlab.flows.load_results import experiments, load
+from quorumlab.flows.notebook.kernel import brief_errors, is_in_kernel
+from quorumlab.flows.notebook.progress import NotebookProgress
+from quorumlab.flows.plain_arguments import Arguments
 from quorumlab.flows.results import Results
+from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Point
@@ -32,16 +36,20 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
-__all__ = ["Results", "calibrate", "load", "optimise", "run"]
+__all__ = ["Results", "calibrate", "experiments", "load", "optimise", "run"]
 
 ModelArgument = str | Path | Callable[..., Any] | None
-SWEEP_FLAGS = ("-m", "--multirun")
 
 
+@brief_errors()
 def run(
     *overrides: str,
     points: Mapping[str, Sequence[str]] | None = None,
     model: ModelArgument = None,
+    parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    replicates: int | None = None,
+    steps: int | None = None,
+    name: str | None = None,
     workspace: Path | str | None = None,
     orchestrator: str | None = None,
     quiet: bool = False,
@@ -53,8 +61,13 @@ def run(
         overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
             `"parameters.a=1,2"` is a sweep; it needs no `-m`.
         points: Overrides of each point, by its label; by default those of the study.
-        model: A function or class that you have imported, or a text as for `--model`:
-            `"wolves.py:WolfSheep"`.
+        model: A function or class, imported or defined in a notebook's cells. Or a text as for
+            `--model`: `"wolves.py:WolfSheep"`.
+        parameters: The model's arguments by name. A list, a range or a one-dimensional array is
+            swept. A data frame has a row for each point.
+        replicates: Runs of each point.
+        steps: Steps of each run.
+        name: Name of the experiment; by default one that is made from its settings.
         workspace: Workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
         orchestrator: `none` for this process; `prefect` for a flow (not within a running event loop,
             such as a notebook's). By default a subflow within a Prefect flow, otherwise `none`.
@@ -68,21 +81,26 @@ def run(
 
     Examples:
         >>> from shop import shop
-        >>> settings = "experiment.name=tills", "experiment.replicates=10", "metrics.wait=lower"
-        >>> done = run("parameters.tills=1,2,3", *settings, model=shop, quiet=True)
+        >>> sweep = {"parameters": {"tills": [1, 2, 3]}, "replicates": 10, "name": "tills"}
+        >>> done = run("metrics.wait=lower", model=shop, quiet=True, **sweep)
         >>> done.runs.groupby("parameters.tills")["wait"].mean().is_monotonic_decreasing
         True
     """
-    arguments = _arguments(overrides, model, workspace, orchestrator)
-    for label, settings in (points or {}).items():
-        if isinstance(settings, str):
+    settings = {"replicates": replicates, "steps": steps, "name": name}
+    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    for label, own in (points or {}).items():
+        if isinstance(own, str):
             raise ConfigurationError(
-                f"points[{label!r}]: expected a list of overrides, such as [{settings!r}]"
+                f"points[{label!r}]: expected a list of overrides, such as [{own!r}]"
             )
-    config, found = compose_study(arguments, multirun=True, points=points)
-    return _results(config, found, quiet=quiet, raise_on_failure=raise_on_failure)
+    words, rows = arguments.resolved(str(word) for own in (points or {}).values() for word in own)
+    config, found = compose_study(words, multirun=True, points=points, given=rows)
+    return _results(
+        config, found, arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure
+    )
 
 
+@brief_errors()
 def optimise(
     *overrides: str,
     metric: str | None = None,
@@ -90,6 +108,10 @@ def optimise(
     trials: int | None = None,
     constraints: Sequence[str] | None = None,
     model: ModelArgument = None,
+    parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    replicates: int | None = None,
+    steps: int | None = None,
+    name: str | None = None,
     workspace: Path | str | None = None,
     orchestrator: str | None = None,
     quiet: bool = False,
@@ -100,10 +122,14 @@ def optimise(
     Args:
         overrides: As on the command line, such as `"experiment.replicates=10"`.
         metric: The goal, such as `"wait:lower"`.
-        factors: A range or a list for each key, such as `{"parameters.x": {"low": 0, "high": 9}}`.
+        factors: A range or a list for each parameter or key, such as `{"x": {"low": 0, "high": 9}}`.
         trials: How many points to try. More continue an earlier search.
         constraints: Bounds on means, such as `["cost <= 100"]`.
         model: As in `run`.
+        parameters: Those that stay fixed, as in `run`.
+        replicates: As in `run`.
+        steps: As in `run`.
+        name: As in `run`.
         workspace: As in `run`.
         orchestrator: As in `run`.
         quiet: Print nothing.
@@ -115,18 +141,23 @@ def optimise(
 
     Examples:
         >>> from shop import shop
-        >>> space = {"parameters.tills": [1, 2, 3, 8]}
+        >>> space = {"tills": [1, 2, 3, 8]}
         >>> found = optimise(metric="cost:lower", factors=space, model=shop, quiet=True)
         >>> found.trials.query("is_best")["parameters.tills"].tolist()
         [3]
     """
-    words = _section(
+    settings = {"replicates": replicates, "steps": steps, "name": name}
+    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    factors = arguments.full_keys(factors)
+    words, fixed = arguments.for_search(factors)
+    words += _section(
         "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
     )
-    config = compose_optimisation(_arguments([*overrides, *words], model, workspace, orchestrator))
-    return _results(config, [], quiet=quiet, raise_on_failure=raise_on_failure)
+    config = compose_optimisation(words, given=fixed)
+    return _results(config, [], arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure)
 
 
+@brief_errors()
 def calibrate(
     *overrides: str,
     data: Path | str | pd.DataFrame | None = None,
@@ -134,6 +165,10 @@ def calibrate(
     noise: str | Mapping[str, Any] | None = None,
     runs: int | None = None,
     model: ModelArgument = None,
+    parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    replicates: int | None = None,
+    steps: int | None = None,
+    name: str | None = None,
     workspace: Path | str | None = None,
     orchestrator: str | None = None,
     quiet: bool = False,
@@ -143,10 +178,14 @@ def calibrate(
     Args:
         overrides: As on the command line, such as `"experiment.name=fit"` or `"+study=fit"`.
         data: A table of observations, or its file.
-        factors: The prior of each key, such as `{"parameters.beta": {"low": 0.5, "high": 4}}`.
+        factors: The prior of each parameter or key, such as `{"beta": {"low": 0.5, "high": 4}}`.
         noise: As `calibrate.noise`, such as `"poisson"`.
         runs: How many runs to spend. More continue an earlier calibration.
         model: As in `run`.
+        parameters: Those that stay fixed, as in `run`.
+        replicates: As in `run`.
+        steps: As in `run`.
+        name: As in `run`.
         workspace: As in `run`.
         orchestrator: As in `run`.
         quiet: Print nothing.
@@ -160,7 +199,7 @@ def calibrate(
         >>> from shop import shop
         >>> fit = calibrate(
         ...     data=pd.DataFrame({"metric": ["customers"], "value": [240], "sd": [20]}),
-        ...     factors={"parameters.arrivals": {"low": 1, "high": 5}},
+        ...     factors={"arrivals": {"low": 1, "high": 5}},
         ...     runs=200,
         ...     model=shop,
         ...     quiet=True,
@@ -168,35 +207,52 @@ def calibrate(
         >>> round(fit.estimates.loc["parameters.arrivals", "mean"])  # 240 in 120 minutes
         2
     """
+    settings = {"replicates": replicates, "steps": steps, "name": name}
+    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    factors = arguments.full_keys(factors)
+    words, fixed = arguments.for_search(factors)
     with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
         if data is not None and not isinstance(data, Path | str):
             data.to_csv(str(file), index=data.index.name is not None)
-        words = _section(
+        words += _section(
             "calibrate", data=file and str(file), factors=factors, noise=noise, runs=runs
         )
-        config, _ = compose_experiment(
-            _arguments([*overrides, *words], model, workspace, orchestrator)
-        )
+        config, _ = compose_experiment(words, given=[fixed])
     expect_calibration(config)
     if file is not data:
         named = config.calibrate.model_copy(update={"data": "the data"})
         config = config.model_copy(update={"calibrate": named})
-    return _results(config, [], quiet=quiet, raise_on_failure=True)
+    return _results(config, [], arguments.warnings, quiet=quiet, raise_on_failure=True)
 
 
 def _results(
-    config: ExperimentConfig, points: Sequence[Point], *, quiet: bool, raise_on_failure: bool
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    doubts: Sequence[str],
+    *,
+    quiet: bool,
+    raise_on_failure: bool,
 ) -> Results:
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
-    output: Any = CallersOutput()  # in a notebook too, where it makes one block of text
-    console = Console(file=output, quiet=quiet, highlight=False, force_jupyter=False)
-    name, failure = launch_study(config, points, console)
-    if failure is not None:
-        if raise_on_failure:
-            raise failure
-        console.print(str(failure), style="bold red", markup=False)
+    if is_in_kernel() and not quiet:
+        with closing(NotebookProgress()) as progress:
+            for text in doubts:
+                progress.warn(text)
+            name, failure = launch_study(config, points, terminal=progress)
+            if failure is not None and not raise_on_failure:
+                progress.failed(str(failure))
+    else:
+        output: Any = CallersOutput()
+        console = Console(file=output, quiet=quiet, highlight=False, force_jupyter=False)
+        for text in doubts:
+            show_warning(text, console)
+        name, failure = launch_study(config, points, console)
+        if failure is not None and not raise_on_failure:
+            console.print(str(failure), style="bold red", markup=False)
+    if failure is not None and raise_on_failure:
+        raise failure
     return load(name, workspace=config.workspace)
 
 
@@ -211,31 +267,13 @@ def _as_override(value: Any) -> str:
         value = value.tolist()
     if isinstance(value, list | tuple | range):
         return f"[{','.join(map(_as_override, value))}]"
+    if not isinstance(value, Mapping | str | int | float | None):
+        raise ConfigurationError(
+            f"{shortened(repr(value))}: expected a number or a text. To search among objects, "
+            "let the model choose one by its name"
+        )
     if not isinstance(value, Mapping):
         return override_value(value)
     keys = (re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", str(key)) for key in value)
     parts = (f"{key}:{_as_override(part)}" for key, part in zip(keys, value.values(), strict=True))
     return "{" + ",".join(parts) + "}"
-
-
-def _arguments(
-    overrides: Sequence[str],
-    model: ModelArgument,
-    workspace: Path | str | None,
-    orchestrator: str | None,
-) -> list[str]:
-    if wrong := [word for word in overrides if not isinstance(word, str)]:
-        raise ConfigurationError(
-            f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
-            "Pass a model as model=..."
-        )
-    arguments = (
-        [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
-    )
-    if orchestrator is not None:
-        arguments.append(f"orchestrator={orchestrator}")
-    arguments += [*model_overrides(model), *(w for w in overrides if w not in SWEEP_FLAGS)]
-    is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
-    if workspace is not None or not is_among_overrides:
-        arguments.append(f"workspace={chosen_workspace(workspace)}")
-    return arguments

@@ -4,19 +4,52 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict
+from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.results import Results
+from quorumlab.flows.terminal.experiments import swept_in
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
 from quorumlab.sim_core.methods.history import History
+from quorumlab.tasks.report.origin import source_of
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+COLUMNS = ["name", "state", "model", "swept", "points", "runs", "finished", "last_run"]
+
+
+def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
+    """Return a row for each experiment of a workspace, the latest first.
+
+    The columns are `name`, `state`, `model`, `swept`, the numbers of `points`, `runs` and
+    `finished` runs, and the time `last_run`.
+
+    Examples:
+        >>> experiments().set_index("name").loc["tills", "swept"]
+        'tills=1,2,3'
+    """
+    import pandas as pd
+
+    rows, folder = [], chosen_workspace(workspace)
+    if workspace is not None or Workspace(folder).has_ledger:
+        with opened(folder) as (_, ledger):
+            for each in ledger.experiments():
+                runs, model = ledger.runs_of(each.name), source_of(each, folder).short_name
+                about = each.name, str(state_of(ledger, each)), model, swept_in(each)
+                counts = len(each.points), len(runs), sum(run.is_finished for run in runs)
+                rows.append((*about, *counts, datetime.fromtimestamp(int(each.updated_at), UTC)))
+    return pd.DataFrame(rows, columns=COLUMNS)
 
 
 def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:

@@ -113,7 +113,7 @@ class Results(RunData):
             >>> chart = load("tills").plot().properties(title="Three tills are enough")
             >>> chart.save("tills.svg")
         """
-        from quorumlab.sim_core.charts.theme import without_row_limit
+        from quorumlab.flows.notebook.charts import for_caller
 
         if metric or x or color or facet:
             if name is not None:
@@ -125,11 +125,11 @@ class Results(RunData):
                     f"{self.name} has no factors to draw results over. Call plot() without them"
                 )
             panels = [facet] if isinstance(facet, str) else list(facet or ())
-            return without_row_limit(views().chosen(metric, x, color, panels))
+            return for_caller(views().chosen(metric, x, color, panels))
         names = []
         for each, chart in self._charts():
             if name in (None, each):
-                return without_row_limit(chart)
+                return for_caller(chart)
             names.append(each)
         if not names:
             raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")

@@ -16,6 +16,7 @@ from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.command_line import with_command
 from quorumlab.flows.config.derived_values import with_needed_interpolations
 from quorumlab.flows.config.design_points import design_points
+from quorumlab.flows.config.given import Given, Rows, as_typed
 from quorumlab.flows.config.hydra_config import (
     initialized,
     provide_plugins,
@@ -52,20 +53,27 @@ def compose_experiment(
     multirun: bool = False,
     preview: Callable[[Mapping[str, Any]], None] | None = None,
     points: Mapping[str, Sequence[str]] | None = None,
+    given: Rows = ((),),
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Return the configuration and the points of an experiment.
 
     With `multirun`, overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`); the points are
     all combinations, each with the points of the study. `hydra.sweeper.params` is always swept.
     `preview` gets the first point's unchecked values, before its model is loaded. `points` are added
-    to those of the study.
+    to those of the study. The rows of `given` are swept too.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value.
     """
-    typed = [*overrides, *(_as_point(label, own) for label, own in (points or {}).items())]
+    typed = [
+        *overrides,
+        *as_typed(given),
+        *(_as_point(label, own) for label, own in (points or {}).items()),
+    ]
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
+        common += [word for word in given[0] if all(word in row for row in given)]
+        sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
         if preview is not None:
             with explained(overrides):
                 preview({**unresolved(config_name, sweeps[0]).values, **workspace})
@@ -106,14 +114,15 @@ def compose_study(
     *,
     multirun: bool = False,
     points: Mapping[str, Sequence[str]] | None = None,
+    given: Rows = ((),),
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Do what `compose_experiment` does, but accept a search too."""
     try:
-        return compose_experiment(overrides, multirun=multirun, points=points)
+        return compose_experiment(overrides, multirun=multirun, points=points, given=given)
     except IsOptimisation:
-        if points:
+        if points or len(given) > 1:
             raise
-        return compose_optimisation(overrides), []
+        return compose_optimisation(overrides, given=given[0]), []
 
 
 def _as_point(label: str, overrides: Sequence[str]) -> str:
@@ -195,16 +204,17 @@ def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
 
 
 def compose_optimisation(
-    overrides: Sequence[str], *, config_name: str = "config"
+    overrides: Sequence[str], *, config_name: str = "config", given: Sequence[Given] = ()
 ) -> ExperimentConfig:
     """Return the configuration of an optimisation, with the settings of each group choice.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value, or points of another kind.
     """
-    typed = overrides
+    typed = [*overrides, *given]
     with initialized(overrides, config_name) as (overrides, workspace):
         overrides, sweeps = _sweeps(config_name, overrides, multirun=False)
+        overrides += given
         values, study = load_values(config_name, overrides)
         config = experiment_config(values).model_copy(update=workspace)
         if study or len(sweeps) > 1 or config.design.kind != "none":
@@ -277,7 +287,8 @@ def _base(
     config_name: str, common: list[str], first: list[str], added: Mapping[str, list[str]]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """Load what the points share. If the sweep supplies the model or required values, load its start."""
-    if any(key_of(word) == "model" and word not in common for word in first):
+    swept = [word for word in first if word not in common]
+    if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):
         return load_values(config_name, first)
     if first != common:  # a model that is tried out gets these values, and not its defaults
         with suppress(ConfigurationError):  # the point itself reports it

@@ -20,6 +20,7 @@ from hydra.errors import MissingConfigException
 from omegaconf import MISSING, OmegaConf
 from pydantic import BaseModel, ValidationError
 
+from quorumlab.flows.config.given import Given, set_key
 from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
@@ -156,7 +157,8 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     Raises:
         HydraException: as `hydra.compose` does.
     """
-    overrides = adding_parameters(overrides)
+    given = [word for word in overrides if isinstance(word, Given)]
+    overrides = adding_parameters([word for word in overrides if not isinstance(word, Given)])
     foreign = [w for w in overrides if w.startswith("++") and not w.partition("=")[0].isascii()]
     overrides = [word for word in overrides if word not in foreign]
     others = tuple(word for word in overrides if not _is_plain(word))
@@ -172,13 +174,9 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
         found = _compose(config_name, tuple(overrides))  # or Hydra says what is wrong
         values = copied(found.values)
     for word in foreign:
-        *sections, name = word.lstrip("+").partition("=")[0].split(".")
-        place = values
-        for section in sections:
-            if not isinstance(place.get(section), dict):
-                place[section] = {}
-            place = place[section]
-        place[name] = _value_of(word)
+        set_key(values, word.lstrip("+").partition("=")[0], _value_of(word))
+    for each in given:
+        set_key(values, each.key, each.value if each.is_inert else None)
     return Composition(values, found.hydra)
 
 

@@ -32,18 +32,20 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 
 GUARD = 'if __name__ == "__main__":'
-AS_PARAMETERS = 'give values as "parameters.NAME=VALUE"'
+AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'
 
 
-def model_overrides(model: object) -> list[str]:
+def model_overrides(model: object, text: str = "") -> list[str]:
     """Return the overrides for a model. One that is imported runs in this Python, whichever is active.
+
+    `text` names the file that a model from cells was written to.
 
     Raises:
         ConfigurationError: see `model_text` and `choose_model`.
     """
     active = os.environ.get("VIRTUAL_ENV") or os.environ.get("CONDA_PREFIX") or sys.prefix
     is_other = callable(model) and Path(active) != Path(sys.prefix)
-    return choose_model(model_text(model), Path(sys.executable) if is_other else None)
+    return choose_model(text or model_text(model), Path(sys.executable) if is_other else None)
 
 
 def model_text(model: object) -> str | None:
@@ -63,7 +65,7 @@ def model_text(model: object) -> str | None:
     sources = sources_of(module)
     _expect_guarded_call(sources, name)
     _expect_defined(sources[-1], name)
-    _expect_unchanged(sources, name)
+    expect_unchanged(sources, name)
     if not is_own(module) and module.__name__ != "__main__":
         return f"{module.__name__}:{name}"
     _expect_same_imports(sources, name)
@@ -138,11 +140,6 @@ def _why_homeless(model: Any) -> str:
             f"import the model again: `from {module.__name__} {statement}`. "
             "If you wrapped it, do that at the top level of the file"
         )
-    if module is not None and module.__name__ == "__main__":
-        return (
-            "it is defined in a notebook cell or at the prompt, so runs cannot import it. Save it with its "
-            f"imports in a file (begin the cell with `%%writefile my_model.py`), then `from my_model {statement}`"
-        )
     return f'it is from no imported file. Name its file instead: model="FILE.py:{name}"'
 
 
@@ -168,10 +165,21 @@ def _expect_defined(source: Source, name: str) -> None:
         )
 
 
-def _expect_unchanged(sources: list[Source], name: str) -> None:
+def expect_unchanged(sources: list[Source], name: str, *, is_from_cells: bool = False) -> None:
+    """Check that importing a model's modules gives what this process has.
+
+    Raises:
+        ConfigurationError: it does not.
+    """
     variables = variables_of(sources)
     for position, source in enumerate(sources):
         if (found := difference(source, variables)) is not None:
+            if is_from_cells:
+                raise ConfigurationError(
+                    f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
+                    "If you have edited the file, restart the kernel. If you have changed it in memory, "
+                    "write that change into the file or make it a parameter"
+                )
             raise ConfigurationError(
                 f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
                 f"To run the file as it is, {_how_to_reload(sources[position:], name)}. "

@@ -16,6 +16,7 @@ from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.derived_values import interpolations_in
+from quorumlab.flows.config.given import Given, set_key
 from quorumlab.flows.config.hydra_config import (
     composed,
     provide_plugins,
@@ -61,6 +62,9 @@ def read_values(
     with explained(overrides):
         values = composed(config_name, overrides)
         title = unresolved(config_name, overrides).hydra["runtime"]["choices"].get("study")
+    for word in overrides:
+        if isinstance(word, Given):
+            set_key(values, word.key, word.value)
     values = translate_settings(values)
     study = values.pop("points", None) or {}
     _drop_variables(values, config_name, overrides)

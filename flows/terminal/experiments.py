@@ -72,7 +72,7 @@ def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
         source.short_name,
         (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes,
         time.strftime("%b %d %H:%M", time.localtime(min(experiment.updated_at, 2e11))),
-        _swept(experiment),
+        swept_in(experiment),
     )
 
 
@@ -89,7 +89,8 @@ def _edits(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
     return edits
 
 
-def _swept(experiment: Experiment) -> str:
+def swept_in(experiment: Experiment) -> str:
+    """Return the keys in which the points differ, with their values."""
     values: dict[str, dict[str, Any]] = {}
     for point in experiment.points:
         for key, value in point["values"].items():

@@ -110,6 +110,11 @@ class Terminal(ProgressListener):
             disable=not console.is_terminal,
         )
 
+    @property
+    def is_live(self) -> bool:
+        """Whether what is shown can be replaced."""
+        return self.console.is_terminal
+
     def stage(self, text: str) -> None:
         """Show the stage."""
         with self._lock:
@@ -177,7 +182,7 @@ class Terminal(ProgressListener):
             if run_key in self._bar_of:
                 self.display.advance(self._bar_of[run_key], steps)
             tenth = 10 * self._done // self._total
-            is_shown = self.console.is_terminal or self._has_one_bar  # by bars, or by rounds
+            is_shown = self.is_live or self._has_one_bar  # by bars, or by rounds
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 ended = f"{self._n_ended} of {self._n_runs} runs"
@@ -203,12 +208,15 @@ class Terminal(ProgressListener):
         (n_needed, due), began = self._next_table, time.monotonic()
         n_first = max(self._n_runs / 10, min(self._n_points, self._n_runs / 2))
         is_due = began >= due and max(n_needed, n_first) <= self._n_ended < self._n_runs
-        if is_due and self.console.is_terminal:
-            room = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
-            found = table() if room >= FEWEST_LINES else None
-            self.display.show(found and at_a_glance(found, self.console, room))
+        if is_due and self.is_live:
+            self._show_table(table)
             pause = (time.monotonic() - began) / PROVISIONAL_COST if n_needed else 0.0
             self._next_table = self._n_ended + max(1, self._n_runs // 10), began + pause
+
+    def _show_table(self, table: Callable[[], ReportTable | None]) -> None:
+        room = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
+        found = table() if room >= FEWEST_LINES else None
+        self.display.show(found and at_a_glance(found, self.console, room))
 
     def note(self, text: str) -> None:
         """Show a note."""

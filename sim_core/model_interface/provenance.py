@@ -40,6 +40,13 @@ class Provenance(Capability):
 
     version_keys: ClassVar[tuple[str, ...]] = ()
     """Settings whose changes `changed_files` describes."""
+    name_key: ClassVar[str] = "model"
+    """The setting that says which code is run."""
+
+    def can_debug(self, settings: Any) -> bool:
+        """Return whether `replay --pdb` can show where a run has failed."""
+        del settings
+        return False
 
     def code_versions(self, identity: Stored) -> dict[str, str]:
         """Return the version of each piece of code in a run's stored `identity`, by its name.

@@ -43,11 +43,14 @@ NO_INPUTS = GitIgnoreSpec.from_lines(
     ]
 )
 """Files that count only if the model names or opens them. Matched in lower case."""
+FROM_CELLS = "# quorumlab has written this file from a notebook's cells."
 STUDY_FILES = {
-    ".py": re.compile(rb"^(import|from) quorumlab\b", re.MULTILINE),
+    ".py": re.compile(
+        rb"^(import|from) quorumlab\b|\A" + re.escape(FROM_CELLS.encode()), re.MULTILINE
+    ),
     ".yaml": re.compile(rb"^(program|points):|\bquorumlab\b", re.MULTILINE),
 }
-"""What shows that a file starts experiments or registers a model."""
+"""What shows that a file starts experiments, registers a model, or belongs to another one."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +64,7 @@ class Project:
     ignore: Sequence[str] = ()
     is_command: bool = False
     edited: Sequence[Path] = ()
-    """Files of which each run gets an edited copy, so the version must have their content."""
+    """Files that each run gets edited, or that a notebook overwrites. The version must have their content."""
 
 
 @dataclass

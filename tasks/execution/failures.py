@@ -9,7 +9,10 @@ from pathlib import Path
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.ledger.row_checks import label_of
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.session import Session
 
@@ -45,10 +48,9 @@ class Failures:
         session.listener.failed(text)
 
 
-def can_debug(settings: object) -> bool:
-    """Return whether these are the settings of a user's model that runs in Python."""
-    binding = getattr(settings, "binding", None)
-    return binding is not None and binding.kind not in ("command", "program")
+def can_debug(settings: ModelSettings) -> bool:
+    """Return whether the debugger can show a failure of a run with these settings."""
+    return Provenance.of(stored_model(settings.model)).can_debug(settings)
 
 
 def debug_command(run_key: str, workspace: Path) -> str:

@@ -86,7 +86,8 @@ def _settings(
     before: Sequence[RunRecord], after: Sequence[RunRecord], partners: Mapping[str, str]
 ) -> list[str]:
     earlier, later, changes = _by_label(before), _by_label(after), list[str]()
-    of_files = {*Provenance.of(stored_model(after[0].config["model"])).version_keys} - {"program"}
+    model = Provenance.of(stored_model(after[0].config["model"]))
+    of_files = {*model.version_keys} - {model.name_key}
     for label, old_label in partners.items():
         was, now = earlier[old_label], later[label]
         keys = [key for key in was | now if was.get(key) != now.get(key) and key not in of_files]

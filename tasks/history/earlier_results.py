@@ -15,6 +15,8 @@ from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.history.changes import changes_since
 from quorumlab.tasks.history.growth import command_of
@@ -50,10 +52,9 @@ def _of_this_command(session: Session) -> list[Experiment]:
     generated = re.compile(rf"{re.escape(config.experiment.title)}-[0-9a-f]{{8}}")
     if not generated.fullmatch(session.name):
         return [e for e in everyone if session.name in (e.name, e.environment.get(FORMER_NAME))]
-    program, code = getattr(config, "program", None), getattr(config, "code", None)
-    alike = [
-        e for e in everyone if generated.fullmatch(e.name) and e.config.get("program") == program
-    ]
+    key = Provenance.of(stored_model(config.model)).name_key
+    program, code = getattr(config, key), getattr(config, "code", None)
+    alike = [e for e in everyone if generated.fullmatch(e.name) and e.config.get(key) == program]
     same = [e for e in alike if e.name == session.name or command_of(e) == config.output.command]
     return same or [each for each in alike[:1] if each.config.get("code") != code]
 

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from importlib.machinery import ModuleSpec
 
-    from quorumlab.flows.api import Results, calibrate, load, optimise, run
+    from quorumlab.flows.api import Results, calibrate, experiments, load, optimise, run
     from quorumlab.sim_core.errors import UserError
     from quorumlab.sim_core.metrics.meanings import Direction, Metric
     from quorumlab.sim_core.model_interface.model import Model, Note
@@ -57,12 +57,13 @@ __all__ = [
     "StepsSection",
     "UserError",
     "calibrate",
+    "experiments",
     "load",
     "optimise",
     "run",
 ]
 _HOMES = {
-    "flows.api": ["Results", "calibrate", "load", "optimise", "run"],
+    "flows.api": ["Results", "calibrate", "experiments", "load", "optimise", "run"],
     "sim_core.errors": ["UserError"],
     "sim_core.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],

@@ -21,7 +21,7 @@ from quorumlab.sim_core.models.external.worker.calling.loading import (
 )
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import outdated
-from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.fingerprints import OF_CELLS, fingerprint
 from quorumlab.sim_core.versions.freeze import Project, freeze
 from quorumlab.sim_core.versions.manifest import named_inputs, no_copy_of
 from quorumlab.sim_core.versions.mentions import (
@@ -63,10 +63,10 @@ def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | Non
     from quorumlab.sim_core.models.external.reuse import identified  # workers need no database
 
     start = project_folder().resolve()
-    root, mentions = _explore(source.program, start)
+    root, mentions = _explore(source.program, start, of_cells := _files_of_cells(source, start))
     script = _script_of(source.program, start)
     is_command = parts_of(source.program) is None and script is None
-    edited = _edited_files(source, start)
+    edited = [*_edited_files(source, start), *of_cells]
     project = Project(
         root, start, store.workspace, source.inputs, source.ignore, is_command, edited
     )
@@ -115,14 +115,24 @@ def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
     return [*(absolute(name, start) for name in named), *filter(None, [script])]
 
 
-def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
+def _files_of_cells(source: ExternalSettings, start: Path) -> list[Path]:
+    """Return the files that a notebook has written for the model or for the values of parameters."""
+    places = (
+        each.rpartition(":")[0].removesuffix(".py")
+        for each in (source.program, *source.classes.values())
+    )
+    files = {absolute(f"{place}.py", start) for place in places if place.endswith(OF_CELLS)}
+    return sorted(filter(Path.is_file, files))
+
+
+def _explore(program: str, start: Path, further: Sequence[Path] = ()) -> tuple[Path, Mentions]:
     """Return the folder to freeze, and what the model's code refers to."""
     if (parts := parts_of(program)) is None and _script_of(program, start) is not None:
         parts = program, ""
     elif parts is None:
         return start, _of_command(program, start)
     elif not parts[0].endswith(".py"):
-        return start, find_mentions(module_files(parts[0], start), start)
+        return start, find_mentions([*module_files(parts[0], start), *further], start)
     file = absolute(parts[0], start)
     if not file.is_file():
         raise ConfigurationError(
@@ -133,7 +143,7 @@ def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
     root = start if file.is_relative_to(start) else file.parent
     while root != start and (root.parent / "__init__.py").exists():
         root = root.parent
-    return root, find_mentions([file], start)
+    return root, find_mentions([file, *further], start)
 
 
 def _of_command(command: str, start: Path) -> Mentions:

@@ -19,7 +19,9 @@ from quorumlab.sim_core.models.external.worker.calling.arguments import (
 from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
+from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 
+LITERAL = "ast:literal_eval"
 SIMILAR = 0.8
 IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
 WAYS_OUT = {
@@ -141,23 +143,31 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
     `words` are those of the model's code, to doubt names that `**kwargs` would swallow.
     """
     given = _changed(signature.get("parameters", {}), settings.parameters)
+    texts = [name for name, maker in settings.classes.items() if takes_text(maker)]
+    given |= {name: settings.parameters.get(name) for name in texts}
     needed = signature.get("objects", {}).keys() & set(signature.get("needed", ()))
     given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
     warnings, doubts = [], {}
     for key, value, owner in _given(given, signature, "parameters."):
         name = key.rpartition(".")[2]
         default = owner.get("parameters", {}).get(name)
-        if value == "None" or (isinstance(value, str) and isinstance(default, bool)):
+        is_text = isinstance(value, str) and name not in texts
+        if is_text and (value == "None" or isinstance(default, bool)):
             text = f"{{subject}} is the text {value!r}"
             warnings.append(
                 Doubt("text-for-flag", text, (key,), "Did you mean true, false or null?")
             )
-        if isinstance(value, str) and name in owner.get("callables", ()):
+        if is_text and name in owner.get("callables", ()):
             text = f"{key} is the text {{subject}}, but its default is a function or class."
             warnings.append(Doubt("text-for-function", text, (repr(value),)))
         if doubt := _doubt(name, owner, words):
             doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
     return Call(given, warnings, doubts)
+
+
+def takes_text(maker: str) -> bool:
+    """Return whether an entry of `classes` turns a stored text back into a value from Python."""
+    return maker == LITERAL or maker.partition(":")[0].endswith(OF_CELLS)
 
 
 def _given(given: Values, signature: Values, prefix: str) -> Iterator[tuple[str, Any, Values]]:

@@ -33,11 +33,16 @@ from quorumlab.sim_core.versions.use import Contents
 class ExternalProvenance(Provenance):
     """Reads the program, its version and its binding from stored settings."""
 
+    name_key = "program"
     version_keys = ("code", "frozen", "program", "python", "workspace", "extendable", "binding")
 
     def code_versions(self, identity: Stored) -> dict[str, str]:
         """Return the version of the user's program."""
         return {identity["program"]: identity["code"]}
+
+    def can_debug(self, settings: Any) -> bool:
+        """Return whether the model runs in Python."""
+        return settings.binding is not None and settings.binding.kind not in ("command", "program")
 
     def source_of(self, workspace: Path | None, config: Stored) -> Source:
         """Return the user's program, with the commit of its project."""

@@ -84,8 +84,8 @@ class ExternalSettings(ModelSettings):
     templates: Added[Texts] = ()
     """Text files in whose `{{name}}` and `{{seed}}` each run gets its values."""
     classes: dict[str, str] = Field(default_factory=dict)
-    """For an argument, the class or function that builds it from nested parameters: `NAME` in the
-    model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
+    """For an argument, the class or function that builds it from nested parameters or from a text: `NAME`
+    in the model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
     seed_parameter: str | None = None
     """The parameter that takes the seed, such as `config.run_number`. Usual names are detected."""
     seed_type: Literal["int", "int31", "numpy", "random", "random_state"] | None = None

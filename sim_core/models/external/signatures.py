@@ -96,5 +96,7 @@ def paths(signature: Values, given: Any, prefix: str = "") -> Iterator[tuple[str
     yield from ((prefix + name, signature) for name in names_of(signature))
     for name in names_of(signature):
         inner = nested(signature, name)
+        if isinstance(given.get(name), str):  # the whole object is made of this text
+            continue
         if inner and (given.get(name) is not None or not inner.get("is_optional")):
             yield from paths(inner, given.get(name), f"{prefix}{name}.")

@@ -19,11 +19,11 @@ def project(tmp_path, monkeypatch):
     def quickly(overrides, model, *rest):
         return arguments([*overrides, *(QUICK if model else QUICK[:-1])], model, *rest)
 
-    arguments = api._arguments
+    arguments = api.Arguments
     shutil.copy(ROOT / "docs/examples/shop.py", tmp_path)
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr(api, "_arguments", quickly)
+    monkeypatch.setattr(api, "Arguments", quickly)
     yield tmp_path
     sys.modules.pop("shop", None)
 

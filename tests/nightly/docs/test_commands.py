@@ -148,7 +148,7 @@ def test_uvx_compares_a_csv_file_from_the_checkout(tmp_path: Path) -> None:
 def test_notebook_runs(path: Path, tmp_path: Path) -> None:
     execute(Program(tmp_path), sys.executable, "-c", EXECUTE, str(path))
     cells = nbformat.read(tmp_path / "executed.ipynb", as_version=4).cells
-    _, *outputs = [output for cell in cells for output in cell.get("outputs", [])]  # %%writefile
-    assert "tills-3" in outputs[0].data["text/html"]
+    outputs = [output for cell in cells for output in cell.get("outputs", [])]
+    assert "wait falls with tills" in outputs[1].data["text/html"]
     assert {output.output_type for output in outputs} <= {"display_data", "execute_result"}
-    assert any("image/png" in output.data for output in outputs)
+    assert any("image/svg+xml" in output.data for output in outputs)

@@ -143,8 +143,7 @@ def test_search_sees_only_runs_that_pass_the_checks():
     assert (found.state, winner(found)) == ("failed", 2)
     assert "is better in far: 4 vs 16" in found.answer  # so it got the fresh replicates
     assert winner(search(at_most(2.5))) == 2
-    with pytest.raises(UserError, match="chosen while other runs passed"):
-        search()
+    assert winner(search()) == 4  # the failed one is set aside, and its choices with it
 
 
 def test_point_that_fails_a_check_gets_no_more_replicates():

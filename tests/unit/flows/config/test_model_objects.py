@@ -200,12 +200,10 @@ def test_class_that_autoreload_has_updated_is_accepted(tmp_path):
     assert model_text(agent) == f"{tmp_path}/herd.py:Agent"
 
 
-def test_what_runs_cannot_import_is_refused(monkeypatch):
+def test_what_runs_cannot_import_is_refused():
     def local(): ...
 
-    herd, cell = imported(), ModuleType("__main__")
-    monkeypatch.setitem(sys.modules, "__main__", cell)
-    exec("def f(): ...", vars(cell))
+    herd = imported()
     for model, words in [
         (lambda: 1, r"a lambda \(.*test_model_objects.py, line"),
         (local, "defined inside test_what"),
@@ -213,7 +211,6 @@ def test_what_runs_cannot_import_is_refused(monkeypatch):
         (herd.Agent().factor, "bound method Agent.factor"),
         (herd.Agent(), "instance of Agent"),
         (herd, "module herd"),
-        (cell.f, "%%writefile"),
     ]:
         with pytest.raises(ConfigurationError, match=words):
             model_text(model)

@@ -1,0 +1,60 @@
+"""Values from Python. They take the place of overrides, but Hydra never reads them."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Sequence
+from typing import Any, Self
+
+from quorumlab.flows.config.overrides import not_data, override_value
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.schema import copied
+
+
+class Given(str):
+    """A key with its value. Its text is that of an override, for labels and the recorded command."""
+
+    __slots__ = ("key", "value")
+    key: str
+    value: Any
+
+    def __new__(cls, key: str, value: Any) -> Self:
+        """Take a value that JSON can hold."""
+        try:
+            text = override_value(value)
+        except ConfigurationError:  # Hydra's grammar has no such keys
+            text = json.dumps(value)
+        self = super().__new__(cls, f"{key}={text}")
+        self.key, self.value = key, value
+        return self
+
+    @property
+    def is_inert(self) -> bool:
+        """Whether it may be present while interpolations are resolved."""
+        return not ("${" in self or "???" in self or not_data(self))
+
+
+Rows = Sequence[Sequence[Given]]
+"""The values of each point."""
+
+
+def set_key(values: dict[str, Any], key: str, value: Any) -> None:
+    """Set a dotted key of a configuration, with the sections that it lacks."""
+    *sections, name = key.split(".")
+    for section in sections:
+        if not isinstance(values.get(section), dict):
+            values[section] = {}
+        values = values[section]
+    values[name] = copied(value)
+
+
+def as_typed(rows: Rows) -> list[str]:
+    """Return the overrides with which a command would make the same points."""
+    columns: dict[str, dict[str, None]] = {}
+    for word in itertools.chain(*rows):
+        columns.setdefault(word.key, {})[str(word)] = None
+    grid = itertools.islice(itertools.product(*columns.values()), len(rows) + 1)
+    if list(grid) == list(map(tuple, rows)):
+        return [f"{k}={','.join(w[len(k) + 1 :] for w in words)}" for k, words in columns.items()]
+    return [f"+points.p{n}={override_value(list(map(str, row)))}" for n, row in enumerate(rows, 1)]

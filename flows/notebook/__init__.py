@@ -1,0 +1,1 @@
+"""Models that are defined in cells, and progress in a notebook."""

@@ -1,0 +1,29 @@
+"""What differs inside a Jupyter kernel."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from quorumlab.sim_core.errors import Interrupted, QuorumlabError
+
+INTERRUPTED = "Finished runs are kept. Run the cell again to continue."
+
+
+def is_in_kernel() -> bool:
+    """Return whether output goes to a notebook."""
+    ipython = sys.modules.get("IPython")
+    return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
+
+
+@contextmanager
+def brief_errors() -> Iterator[None]:
+    """Let a notebook show the message of an expected error, without quorumlab's own frames."""
+    try:
+        yield
+    except (QuorumlabError, KeyboardInterrupt) as error:
+        if is_in_kernel():
+            text = INTERRUPTED if isinstance(error, KeyboardInterrupt | Interrupted) else error
+            vars(error)["_render_traceback_"] = [f"{type(error).__name__}: {text}"].copy
+        raise

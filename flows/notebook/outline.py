@@ -1,0 +1,60 @@
+"""Describe functions and classes, so that a copy can be compared with its original."""
+
+from __future__ import annotations
+
+from enum import Enum, EnumType
+from numbers import Number
+from types import CellType, FunctionType
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.config.imported.bytecode import functions_in, instructions
+
+MAX_DEPTH = 8
+ANNOTATE = "__annotate_func__"
+
+
+def members_of(owner: Any) -> dict[str, Any]:
+    """Return the attributes of a class or function, without the records of Python and libraries."""
+    is_enum = isinstance(owner, EnumType)
+    private = "_" if is_enum else ("__", "_abc_")
+    members = {
+        name: member
+        for name, member in vars(owner).items()
+        if not name.startswith(private) or (isinstance(member, FunctionType) and name != ANNOTATE)
+    }
+    return members | dict(owner.__members__) if is_enum else members
+
+
+def enclosed_by(function: FunctionType) -> dict[str, Any]:
+    """Return the variables of the function around a function, as far as that one reads them."""
+    pairs = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    return {name: cell.cell_contents for name, cell in pairs if cell != CellType()}
+
+
+def outline(value: Any, depth: int = 0) -> object:
+    """Return the code and data in a value. Of a class, return only the name."""
+    if isinstance(value, type):
+        return value.__name__
+    if isinstance(value, Enum):
+        return value.name, outline(value.value, depth + 1)
+    if value is None or isinstance(value, Number | str | bytes):
+        return repr(value)
+    if isinstance(value, set | frozenset):
+        return sorted(repr(outline(item, depth + 1)) for item in value)
+    parts = _parts(value) if depth < MAX_DEPTH else []
+    code = instructions(value.__code__) if isinstance(value, FunctionType) else None
+    return outline(type(value)), code, [outline(part, depth + 1) for part in parts]
+
+
+def _parts(value: Any) -> list[object]:
+    if isinstance(value, list | tuple):
+        return list(value)
+    if isinstance(value, dict):
+        return [*value, *value.values()]
+    if isinstance(value, np.ndarray):
+        return [value.tolist()]
+    if isinstance(value, FunctionType):
+        return [value.__defaults__, value.__kwdefaults__, *enclosed_by(value).values()]
+    return list(functions_in(value))

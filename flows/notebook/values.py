@@ -1,0 +1,207 @@
+"""Write the present value of a variable as Python code.
+
+Objects are taken apart as for `pickle`. Unlike a pickle, the text is the same in every process, so
+runs are reused after a restart. It can also be read, and searched for paths and secrets.
+"""
+
+from __future__ import annotations
+
+import base64
+import copyreg
+import functools
+import math
+import sys
+import zlib
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator
+from enum import Enum
+from itertools import accumulate
+from types import ModuleType
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.notebook.cells import CannotCarry, Cells
+from quorumlab.flows.notebook.draft import Draft
+
+MAX_READABLE = 1_000
+"""Longer arrays and bytes are compressed."""
+PROTOCOL = 4
+IN_THE_MODEL = "Create it inside the model, and delete the notebook's own with `del`"
+
+
+class Values(ABC):
+    """Turns objects into expressions, and adds the statements that these need to a draft."""
+
+    def __init__(self, cells: Cells, draft: Draft, shared: dict[int, object]) -> None:
+        """`shared` are the containers that are reached twice, by id. If it grows, write again."""
+        self.cells, self.draft, self._shared = cells, draft, shared
+        self.names: dict[int, tuple[str, object]] = {}
+        """The name of each object that has one, by id. The object is kept, so its id stays taken."""
+        self._seen: dict[int, object] = {}
+
+    @abstractmethod
+    def definition(self, value: Any, name: str) -> str | None:
+        """Return an expression for a definition from a cell, or a generator; None for other values."""
+
+    @abstractmethod
+    def add(self, statement: str) -> None:
+        """Add a statement to the draft."""
+
+    def expression(self, value: Any, name: str = "") -> str:
+        """Return an expression for a value. If that needs a name of its own, it gets `name`.
+
+        Raises:
+            CannotCarry: the value cannot be made again in another process.
+        """
+        kind = type(value)
+        if kind is float and not math.isfinite(value):
+            return self.call(float, repr(value))
+        if kind is bytes and len(value) > MAX_READABLE:
+            packed = base64.b64encode(zlib.compress(value))
+            self.draft.expect_room(len(packed))
+            return f"{self.expression(zlib.decompress)}({self.expression(base64.b64decode)}({packed!r}))"
+        if kind in (type(None), bool, int, float, str, bytes):
+            return repr(value)
+        if kind is tuple:
+            return f"({self._listed(value)}{',' * (len(value) == 1)})"
+        if id(value) in self.names:
+            return self.names[id(value)][0]
+        if home := self.home_of(value):
+            name = self.named(value, name or self.draft.new_name(home[1] or home[0].split(".")[-1]))
+            self.draft.add_import(*home, name)
+            return name
+        if kind in (list, dict, set):
+            return self._container(value, name)
+        return self.definition(value, name) or self._constant(value) or self._object(value, name)
+
+    def call(self, function: object, *arguments: object) -> str:
+        """Return the expression of a call."""
+        return f"{self.expression(function)}({self._listed(arguments)})"
+
+    def named(self, value: object, name: str) -> str:
+        """Note the name of an object, and return it."""
+        self.names[id(value)] = name, value
+        return name
+
+    def home_of(self, value: Any) -> tuple[str, str] | None:
+        """Return the module from which an object can be imported, and its name there."""
+        if isinstance(value, ModuleType):
+            is_importable = sys.modules.get(value.__name__) is value
+            is_other = vars(value) is not self.cells.variables
+            return (value.__name__, "") if is_importable and is_other else None
+        if self.cells.has_defined(value):
+            return None
+        for module in () if type(value) in (list, dict, set) else _likely_modules(value):
+            members = getattr(sys.modules.get(module), "__dict__", {})
+            if members is not self.cells.variables:
+                names = [name for name, member in list(members.items()) if member is value]
+                if names := [name for name in names if name != "_"]:
+                    return module, min(names, key=lambda n: n != getattr(value, "__name__", ""))
+        return self.cells.imported.get(id(value))
+
+    def _listed(self, values: Iterable[object]) -> str:
+        return ", ".join(map(self.expression, values))
+
+    def _container(self, value: Any, name: str) -> str:
+        if id(value) in self._seen:
+            self._shared[id(value)] = value
+        if id(value) not in self._shared:
+            self._seen[id(value)] = value
+            return self._display(value)
+        name = self.named(value, name or self.draft.new_name("shared"))
+        self.add(f"{name} = {self._display(type(value)())}")
+        self.add(f"{name} {'+' if type(value) is list else '|'}= {self._display(value)}")
+        return name
+
+    def _display(self, value: Any) -> str:
+        self.draft.expect_room(len(value))
+        if type(value) is list:
+            return f"[{self._listed(value)}]"
+        if type(value) is dict:
+            pairs = (f"{self.expression(k)}: {self.expression(v)}" for k, v in value.items())
+            return f"{{{', '.join(pairs)}}}"
+        items = value if _has_steady_hash(tuple(value)) else sorted(value, key=repr)
+        return f"{self.expression(type(value))}([{self._listed(items)}])"
+
+    def _constant(self, value: Any) -> str | None:
+        """Return an expression for some values that cannot change."""
+        if isinstance(value, Enum) and value.name in type(value).__members__:
+            return f"{self.expression(type(value))}[{value.name!r}]"
+        if isinstance(value, np.generic) and type(value.item()) in (bool, int, float, str):
+            return None if value.dtype.kind in "mM" else self.call(type(value), value.item())
+        if type(value) is frozenset:
+            return self._display(value)
+        if type(value) in (staticmethod, classmethod):
+            return self.call(type(value), value.__func__)
+        if type(value) is property:
+            return self.call(property, value.fget, value.fset, value.fdel)
+        return None
+
+    def _object(self, value: Any, name: str) -> str:
+        maker, arguments, state, items, pairs, setter = _parts_of(value)
+        made = self.call(maker, *arguments)
+        if id(value) in self.names:  # one of the arguments refers to it
+            return self.names[id(value)][0]
+        name = self.named(value, name or self.draft.new_name(type(value).__name__.lower()))
+        self.add(f"{name} = {made}")
+        if items := list(items or ()):
+            self.add(f"{name}.extend([{self._listed(items)}])")
+        for key, item in pairs or ():
+            self.add(f"{name}[{self.expression(key)}] = {self.expression(item)}")
+        if setter is not None:
+            self.add(self.call(setter, value, state))
+        elif state is not None and hasattr(value, "__setstate__"):
+            self.add(f"{name}.__setstate__({self.expression(state)})")
+        elif state is not None:
+            self._add_attributes(value, name, *(state if type(state) is tuple else (state, {})))
+        return name
+
+    def _add_attributes(self, value: object, name: str, own: Any, slots: Any) -> None:
+        kept = {key: part for key, part in (own or {}).items() if not self._is_cache(value, key)}
+        if kept:
+            self.add(f"{name}.__dict__.update({self._display(kept)})")
+        for key, part in slots.items():
+            self.add(self.call(setattr, value, key, part))
+
+    def _is_cache(self, value: object, attribute: str) -> bool:
+        """Return whether a library fills an attribute on reading, as a graph does with its views."""
+        member = getattr(type(value), str(attribute), None)
+        is_cached = isinstance(member, functools.cached_property)
+        return is_cached and not self.cells.functions_in(member)
+
+
+def _parts_of(value: Any) -> tuple[Any, ...]:
+    """Return the six parts of `__reduce_ex__`."""
+    kind = type(value)
+    is_readable = kind is np.ndarray and value.ndim and 0 < value.size <= MAX_READABLE
+    if is_readable and value.dtype.kind in "biuf" and value.flags.c_contiguous:
+        return np.array, (value.tolist(), str(value.dtype)), None, None, None, None
+    reason = (
+        f"it is or holds a {kind.__module__.split('.')[0]}.{kind.__name__}, which cannot be stored"
+    )
+    if kind.__module__.split(".")[0] in ("IPython", "ipykernel", "ipywidgets"):
+        raise CannotCarry(reason, "Give the model plain values instead")
+    try:
+        reducer = copyreg.dispatch_table.get(kind)
+        parts = reducer(value) if reducer else value.__reduce_ex__(PROTOCOL)
+    except Exception as error:  # each library raises its own
+        raise CannotCarry(reason, IN_THE_MODEL) from error
+    if isinstance(parts, str):
+        raise CannotCarry(reason, IN_THE_MODEL)
+    return (*parts, None, None, None, None)[:6]
+
+
+def _likely_modules(value: Any) -> Iterator[str]:
+    """Yield the modules that may have an object, each package before its parts."""
+    owners = [value, type(getattr(value, "__self__", value))] if callable(value) else [type(value)]
+    for owner in owners:
+        if isinstance(module := getattr(owner, "__module__", None), str):
+            yield from accumulate(module.split("."), "{}.{}".format)
+
+
+def _has_steady_hash(value: object) -> bool:
+    """Return whether a set of such values has the same order in every process."""
+    if isinstance(value, tuple):
+        return all(map(_has_steady_hash, value))
+    return isinstance(value, int | float | np.number) and not isinstance(value, Enum)

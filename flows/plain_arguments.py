@@ -1,0 +1,183 @@
+"""Turn the arguments of `run`, `optimise` and `calibrate` into overrides and given values."""
+
+from __future__ import annotations
+
+import operator
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from quorumlab.flows.config.given import Given
+from quorumlab.flows.config.imported.sources import file_of
+from quorumlab.flows.config.model_objects import model_overrides
+from quorumlab.flows.config.overrides import as_name, choices_of, override_value
+from quorumlab.flows.config.search_path import groups
+from quorumlab.flows.config.sweeps import key_of
+from quorumlab.flows.environment import is_in_flow, worker_overrides
+from quorumlab.flows.load_results import chosen_workspace
+from quorumlab.flows.notebook.kernel import is_in_kernel
+from quorumlab.flows.notebook.model_file import model_file, present_cells
+from quorumlab.flows.plain_parameters import Parameters
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.models.external.parameters import LITERAL
+from quorumlab.sim_core.models.external.settings import ExternalExperiment
+from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.runs.derived import overlap
+from quorumlab.sim_core.text.messages import listed, shortened
+
+SWEEP_FLAGS = ("-m", "--multirun")
+KEYS = {
+    "replicates": "experiment.replicates",
+    "steps": "simulation.steps",
+    "name": "experiment.name",
+}
+NEW_GENERATORS = (
+    "The model reads a random generator of the notebook: {}. Each run gets a new one, made from its "
+    "own seed. To repeat a run by hand, make the generator inside the model from a parameter `seed`."
+)
+
+
+@dataclass
+class Arguments:
+    """What the three functions have in common."""
+
+    overrides: Sequence[str]
+    model: Any
+    parameters: Any
+    settings: Mapping[str, Any]
+    """The arguments that `KEYS` names."""
+    workspace: Path | str | None
+    orchestrator: str | None
+    warnings: list[str] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        if wrong := [word for word in self.overrides if not isinstance(word, str)]:
+            raise ConfigurationError(
+                f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
+                "Pass a model as model=..., and a dictionary as parameters=..."
+            )
+
+    def full_keys(self, factors: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
+        """Return factors in which a plain name stands for a parameter of the user's model."""
+        if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
+            return factors
+        own = {*ExternalExperiment.model_fields, *groups()}
+        found = {
+            key if str(key).split(".")[0] in own else f"parameters.{key}": factor
+            for key, factor in factors.items()
+        }
+        if len(found) < len(factors):
+            raise ConfigurationError("factors: a parameter is given twice. Remove one")
+        return found
+
+    def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Given]]]:
+        """Return the overrides and the given values of each point. `others` set further keys.
+
+        A model from cells is written to its file.
+
+        Raises:
+            UserError: an argument cannot be used, or a setting is given twice.
+        """
+        parameters = Parameters.of(self.parameters)
+        words = [_setting(name, v) for name, v in self.settings.items() if v is not None]
+        if seeds := parameters.take_seeds():
+            if self.settings["replicates"] not in (None, len(seeds[1])):
+                raise ConfigurationError(
+                    f"parameters has {seeds[0]}, whose values are the replicates. Remove it, or replicates"
+                )
+            words += [f"seed_parameter={seeds[0]}", f"experiment.seeds={override_value(seeds[1])}"]
+        rows = parameters.rows(is_exact=callable(self.model))
+        _expect_once([*words, *rows[0]], [*self.overrides, *others])
+        of_model = self._model_overrides(parameters)
+        if self.settings["name"] is not None and is_in_kernel():
+            words.append("experiment.keep_old=true")  # a cell is edited and run again
+        own = [word for word in self.overrides if word not in SWEEP_FLAGS]
+        return [*self._orchestrator(), *of_model, *words, *own, *self._workspace()], rows
+
+    def for_search(self, factors: Iterable[str] | None) -> tuple[list[str], list[Given]]:
+        """Do what `resolved` does for a study that chooses its points.
+
+        Raises:
+            UserError: as `resolved`, or the parameters are a sweep.
+        """
+        words, (row, *more) = self.resolved(map(str, factors or ()))
+        if more:
+            raise ConfigurationError(
+                "parameters: expected one value for each. Put what varies into factors"
+            )
+        return words, row
+
+    def _orchestrator(self) -> list[str]:
+        usual = (
+            [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
+        )
+        return usual + [f"orchestrator={self.orchestrator}"] * (self.orchestrator is not None)
+
+    def _workspace(self) -> list[str]:
+        is_among_overrides = "workspace" in map(key_of, self.overrides)
+        if self.workspace is None and is_among_overrides:
+            return []
+        return [f"workspace={chosen_workspace(self.workspace)}"]
+
+    def _model_overrides(self, parameters: Parameters) -> list[str]:
+        """Return the overrides that name the model, and what makes objects of stored texts."""
+        model, makers = self.model, dict.fromkeys(parameters.literals, LITERAL)
+        _expect_python(model, [*makers, *parameters.choices])
+        is_carried = _is_from_main(model) and (
+            bool(parameters.choices) or not file_of(sys.modules["__main__"]).endswith(".py")
+        )
+        words = [] if is_carried else model_overrides(model)
+        if is_carried or parameters.choices:
+            file = model_file(_title_of(model), model if is_carried else None, parameters.choices)
+            file.write()
+            makers |= file.lookups
+            words = words or model_overrides(model, f"{file.path}:{file.model}" * is_carried)
+            if file.generators:
+                self.warnings.append(NEW_GENERATORS.format(listed(file.generators)))
+        return [*words, *(f"classes.{name}={override_value(at)}" for name, at in makers.items())]
+
+
+def _setting(name: str, value: Any) -> str:
+    if name == "name":
+        return f"{KEYS[name]}={override_value(str(value))}"
+    try:
+        return f"{KEYS[name]}={operator.index(value)}"
+    except TypeError as error:
+        raise ConfigurationError(
+            f"{name}={shortened(repr(value))}: expected a whole number"
+        ) from error
+
+
+def _expect_once(own: Sequence[str], others: Sequence[str]) -> None:
+    for position, word in enumerate(own):
+        for other in (*own[:position], *others):
+            if overlap([key := key_of(word)], [key_of(other)]):
+                argument = next((name for name in KEYS if KEYS[name] == key), "parameters")
+                raise ConfigurationError(
+                    f'{key} is given twice: in {argument}=..., and as "{shortened(other)}". Remove one'
+                )
+
+
+def _expect_python(model: Any, names: Sequence[str]) -> None:
+    """Refuse objects for parameters that are not the arguments of a function or class."""
+    is_python = model is None or callable(model) or parts_of(str(model))
+    for name in names:
+        if "." in name or not (is_python or model in choices_of("model")):
+            raise ConfigurationError(
+                f"parameters: {name} takes finite numbers, texts, and lists and dictionaries of them. "
+                "Other objects can only be whole arguments of a Python function or class"
+            )
+
+
+def _is_from_main(model: Any) -> bool:
+    cells = present_cells()
+    is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
+    return is_named and (cells.has_defined(model) or bool(cells.functions_in(model)))
+
+
+def _title_of(model: Any) -> str:
+    name = getattr(model, "__name__", None) or str(model or "values").rpartition(":")[2]
+    return as_name(name).replace("-", "_")

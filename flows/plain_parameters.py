@@ -1,0 +1,171 @@
+"""Turn the argument `parameters` into points, whose values reach the model as they were given."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections import Counter
+from collections.abc import Iterator, KeysView, Mapping, Sequence, ValuesView
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from enum import Enum
+from numbers import Number
+from pathlib import PurePath
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.config.given import Given
+from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.worker.calling.arguments import REPLACE
+from quorumlab.sim_core.text.messages import listed, shortened
+
+SEEDS = ("seed", "rng")
+MAX_LITERAL = 200
+SCALARS = (type(None), bool, int, float, str)
+OF_NUMPY = (np.bool_, np.integer, np.floating, np.str_)
+
+
+@dataclass
+class Parameters:
+    """The values of each parameter: its column of a table, or its part of a grid."""
+
+    columns: dict[str, list[Any]]
+    is_table: bool = False
+    literals: list[str] = field(default_factory=list)
+    """The parameters whose values are stored as Python literals."""
+    choices: dict[str, dict[str, object]] = field(default_factory=dict)
+    """Those whose values are stored as labels, with the object of each label."""
+
+    @classmethod
+    def of(cls, given: Any) -> Parameters:
+        """Read a dictionary or a data frame.
+
+        Raises:
+            ConfigurationError: it is neither, or has no point or too many.
+        """
+        given, is_table = {} if given is None else given, hasattr(given, "iterrows")
+        if not is_table and not isinstance(given, Mapping):
+            raise ConfigurationError(
+                f'parameters: expected a dictionary such as {{"speed": [1, 2]}}, or a data frame, not {shortened(repr(given))}'
+            )
+        for name, n in Counter(list(given)).items():
+            if not isinstance(name, str) or n > 1 or not all(name.split(".")):
+                raise ConfigurationError(f"parameters: {name!r} is no name, or is given twice")
+        if is_table:
+            _expect_full(given)
+        return cls({name: _values_of(name, each) for name, each in given.items()}, is_table)
+
+    def take_seeds(self) -> tuple[str, list[int]] | None:
+        """Remove a parameter that lists seeds, as in a call of `batch_run`. Return its name and them."""
+        for name in (name for name in SEEDS if name in self.columns and not self.is_table):
+            if all(type(value) is int for value in self.columns[name]):
+                return name, self.columns.pop(name)
+            if all(value is None for value in self.columns[name]):
+                del self.columns[name]
+        return None
+
+    def stored(self, name: str, values: Sequence[Any], *, is_exact: bool) -> list[Any]:
+        """Return what a configuration holds of a parameter's values, and note how to get them back.
+
+        Unless `is_exact`, a list becomes the type of its default, as on the command line.
+        """
+        may_be_list = not is_exact or "." in name
+        if all(_is_json(value) and (may_be_list or type(value) is not list) for value in values):
+            return [value | {REPLACE: True} if type(value) is dict else value for value in values]
+        if all(_is_literal(value) and len(repr(value)) <= MAX_LITERAL for value in values):
+            self.literals.append(name)
+            return list(map(repr, values))
+        labels = _labels_of(values)
+        self.choices[name] = dict(zip(labels, values, strict=True))
+        return labels
+
+    def rows(self, *, is_exact: bool) -> list[list[Given]]:
+        """Return the values of each point.
+
+        Raises:
+            ConfigurationError: there are too many points, or one is there twice.
+        """
+        columns = [
+            [Given(f"parameters.{name}", v) for v in self.stored(name, values, is_exact=is_exact)]
+            for name, values in self.columns.items()
+        ]
+        every = zip(*columns, strict=True) if self.is_table else itertools.product(*columns)
+        counts = Counter(itertools.islice(every, MAX_COMBINATIONS + 1))
+        if counts.total() > MAX_COMBINATIONS:
+            raise ConfigurationError(
+                f"parameters: there are more than {MAX_COMBINATIONS:,} points. Use fewer values"
+            )
+        if repeated := next((row for row, n in counts.items() if n > 1), None):
+            raise ConfigurationError(
+                f"{shortened(listed(repeated))} is there twice. To repeat a point, pass replicates=N. "
+                "To give the model a whole list, put it into another: [[1, 1]]"
+            )
+        return list(map(list, counts))
+
+
+def _values_of(name: str, given: Any) -> list[Any]:
+    is_sweep = isinstance(given, list | range | Iterator | KeysView | ValuesView)
+    is_sweep = is_sweep or getattr(given, "ndim", None) == 1
+    values = itertools.islice(given if is_sweep else [given], MAX_COMBINATIONS + 1)
+    found = [value.item() if isinstance(value, OF_NUMPY) else value for value in values]
+    if not found:
+        raise ConfigurationError(
+            f"parameters: {name} has no values. To give the model an empty list, write [[]]"
+        )
+    return found
+
+
+def _expect_full(table: Any) -> None:
+    if table.empty:
+        raise ConfigurationError(
+            "parameters: the data frame is empty. Give it a row for each point"
+        )
+    for name, column in table.items():
+        for row, value in column[column.isna()].items():
+            if value is not None:
+                raise ConfigurationError(
+                    f"parameters: column {name} has no value in row {row}. Fill it in, or remove the row"
+                )
+
+
+def _is_scalar(value: Any) -> bool:
+    return type(value) in SCALARS and (type(value) is not float or math.isfinite(value))
+
+
+def _is_json(value: Any) -> bool:
+    if type(value) is dict:
+        return all(type(key) is str and _is_json(part) for key, part in value.items())
+    return all(map(_is_json, value)) if type(value) is list else _is_scalar(value)
+
+
+def _is_literal(value: Any) -> bool:
+    if type(value) is dict:
+        return all(map(_is_literal, value.items()))
+    return all(map(_is_literal, value)) if type(value) in (list, tuple) else _is_scalar(value)
+
+
+def _labels_of(values: Sequence[Any]) -> list[str]:
+    """Return a name for each value. Different values of one name are numbered."""
+    groups: dict[str, list[Any]] = {}
+    places = []
+    for value in values:
+        group = groups.setdefault(label := shortened(_label_of(value)), [])
+        identity = repr(value) if _is_literal(value) or _is_number_or_path(value) else id(value)
+        group += [identity] * (identity not in group)
+        places.append((label, group.index(identity) + 1))
+    return [f"{label} #{n}" if len(groups[label]) > 1 else label for label, n in places]
+
+
+def _label_of(value: Any) -> str:
+    if isinstance(value, Enum):
+        return str(value.name)
+    if _is_literal(value) or _is_number_or_path(value):
+        return str(value)
+    name = getattr(value, "__name__", None) if callable(value) else None
+    return str(name or type(value).__name__).strip("<>")
+
+
+def _is_number_or_path(value: object) -> bool:
+    return isinstance(value, Number | date | timedelta | PurePath)

@@ -1,0 +1,102 @@
+"""Values from Python reach the model as they were given."""
+
+import importlib
+import math
+import shlex
+import sys
+import zlib
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorumlab import UserError, experiments, optimise, run
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+
+MODEL = """
+    import dataclasses, zlib
+
+    @dataclasses.dataclass
+    class Ward:
+        seed: int = 0
+
+    def echo(a=1, b={"kept": 1}, ward=Ward(), seed=0):
+        return {"got": zlib.crc32(repr((a, b, ward)).encode()), "its_seed": seed}
+
+    def bowl(x=0, centre=0):
+        return {"y": (x - centre) ** 2}
+"""
+QUICK = ("executor=inline", "tracking=off", "output.plots=false", "validation=off")
+
+
+@pytest.fixture
+def models(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    write({"echoes.py": MODEL})
+    yield importlib.import_module("echoes")
+    del sys.modules["echoes"]
+
+
+@pytest.mark.parametrize(
+    ("name", "values"),
+    [
+        ("a", ["1e3", "a,b", "${oc.env:HOME}", "???", "it's\n\\", "", "null", "${"]),
+        ("a", [1.0, 0.1 + 0.2, None, False, 10**20]),
+        ("a", [(1, 2), [1, 2], {1: (2,)}, "(1, 2)", None]),
+        ("a", [int, math.sqrt, None, math.inf, Path("p"), np.eye(2), np.ones((1, 2))]),
+        ("b", [{"z z": 1, "a": {"${x}": 2}}, {}]),
+    ],
+)
+def test_values_arrive_as_given(models, name, values, capsys):
+    done = run(*QUICK, model=models.echo, parameters={name: values, "seed": [5]})
+    assert list(done.runs["got"]) == [models.echo(**{name: v})["got"] for v in values]
+    assert set(done.runs["its_seed"]) == {5}
+    assert "warning" not in capsys.readouterr().out
+
+
+def test_a_data_frame_keeps_the_types_of_its_columns(models):
+    table = pd.DataFrame({"a": [1, 2], "b": [0.5, 1.0], "ward": [models.Ward(3), models.Ward(4)]})
+    done = run(*QUICK, model=models.echo, parameters=table, replicates=np.int64(1), name="007")
+    texts = b"(1, 0.5, Ward(seed=3))", b"(2, 1.0, Ward(seed=4))"
+    assert list(done.runs["got"]) == list(map(zlib.crc32, texts))
+    assert experiments()[["name", "points", "finished"]].to_numpy().tolist() == [["007", 2, 2]]
+
+
+def test_the_recorded_command_makes_the_same_runs(models):
+    assert experiments().empty
+    grid = {"x": np.arange(2), "centre": range(3, 5)}
+    done = run(*QUICK, model=models.bowl, parameters=grid, replicates=1)
+    assert list(done.runs["y"]) == [9, 16, 4, 9]
+    said = call(*shlex.split(done.config.output.command)[1:], *QUICK, "orchestrator=none")
+    assert "(4 reused)" in said.out
+
+
+def test_search_takes_the_same_arguments(models):
+    plain = {"model": models.bowl, "parameters": {"centre": 2}, "replicates": 2, "name": "s"}
+    found = optimise(*QUICK, metric="y:lower", factors={"x": range(4)}, **plain)
+    assert (found.name, *found.trials.query("is_best")["parameters.x"]) == ("s", 2)
+    with pytest.raises(UserError, match="given twice"):
+        optimise(metric="y:lower", factors={"centre": [1, 2]}, **plain)
+
+
+@pytest.mark.parametrize(
+    ("overrides", "arguments", "words"),
+    [
+        (["parameters.x=1"], {"parameters": {"x": 2}}, "parameters.x is given twice"),
+        (["experiment.replicates=1"], {"replicates": 2}, "twice: in replicates="),
+        ([], {"parameters": {"x": 2}, "points": {"p": ["parameters.x=1"]}}, "given twice"),
+        ([], {"parameters": {"center": [1, 2]}}, "mean.*centre"),
+        ([], {"parameters": {"x": []}}, "x has no values"),
+        ([], {"parameters": {"x": [1, 1]}}, "replicates=N"),
+        ([], {"parameters": {"x": range(10**12)}}, "more than 10,000"),
+        ([], {"parameters": pd.DataFrame({"x": [1, None]})}, "no value in row 1"),
+        ([], {"steps": [1, 2]}, "whole number"),
+    ],
+)
+def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments, words):
+    with pytest.raises(UserError, match=words):
+        run(*overrides, model=models.bowl, **arguments)
+    assert not Path("workspace").exists()
