@@ -69,10 +69,9 @@ class Parameters:
     def stored(self, name: str, values: Sequence[Any], *, is_exact: bool) -> list[Any]:
         """Return what a configuration holds of a parameter's values, and note how to get them back.
 
-        Unless `is_exact`, a list becomes the type of its default, as on the command line.
+        Unless `is_exact`, lists and dictionaries get the types of their defaults, as on the command line.
         """
-        may_be_list = not is_exact or "." in name
-        if all(_is_json(value) and (may_be_list or type(value) is not list) for value in values):
+        if all(map(_is_scalar if is_exact and "." not in name else _is_json, values)):
             return [value | {REPLACE: True} if type(value) is dict else value for value in values]
         if all(_is_literal(value) and len(repr(value)) <= MAX_LITERAL for value in values):
             self.literals.append(name)
@@ -123,6 +122,11 @@ def _expect_full(table: Any) -> None:
             "parameters: the data frame is empty. Give it a row for each point"
         )
     for name, column in table.items():
+        if name in SEEDS and column.dtype.kind in "iu":
+            raise ConfigurationError(
+                f"parameters: all points get the same seeds. Remove the column {name}, and pass "
+                'replicates=N, or "experiment.seeds=[1,2]" as the first argument'
+            )
         for row, value in column[column.isna()].items():
             if value is not None:
                 raise ConfigurationError(

@@ -19,8 +19,8 @@ from quorumlab.flows.config.imported.sources import FUNCTIONS
 FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 NO_SOURCE = "Python has not kept the source of {}"
 IN_A_CELL = (
-    "Define it in a notebook cell without a magic such as %%time. Or save it with its imports in a "
-    "file (begin the cell with `%%writefile my_model.py`), and import it"
+    "Run the cells that make it again, without a magic such as %%time. Or save it with its imports "
+    "in a file (begin the cell with `%%writefile my_model.py`), and import it"
 )
 
 
@@ -73,7 +73,8 @@ class Cells:
                         assert isinstance(node, ast.ClassDef | ast.Call)
                         return copy.deepcopy(node)
         for node in reversed(self._statements):
-            is_assigned = isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name
+            target = ast.unparse(node.targets[0]) if isinstance(node, ast.Assign) else ""
+            is_assigned = target == name or self.variables.get(target) is kind
             if _makes(made := node.value if is_assigned else node, name):
                 assert isinstance(made, ast.ClassDef | ast.Call)
                 return copy.deepcopy(made)

@@ -11,6 +11,7 @@ import builtins
 import dis
 import inspect
 import random
+import re
 import sys
 from collections import deque
 from collections.abc import Iterator
@@ -36,6 +37,7 @@ GENERATORS = {
     np.random.RandomState: np.random.RandomState,
 }
 READS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
+FIELD = ("field", "Field")
 IN_A_FILE = "Move it into a .py file, and import it"
 RUN_AGAIN = "Run its cell again. If that does not help, move it into a .py file, and import it"
 
@@ -55,6 +57,10 @@ class Definitions(Values):
         """Add the variables that the functions so far read."""
         while self._wanted:
             self._bind(*self._wanted.popleft())
+        for name in sorted(self._bound):  # a definition may have added itself to one
+            if type(value := self.cells.variables.get(name)) in (list, dict, set):
+                with refusing(f"{name}, which the model reads,"):
+                    _expect_alike(name, value, getattr(self.draft.module, name))
 
     def add(self, statement: str) -> None:
         """Add a statement. If it calls a function from a cell, that gets its variables first."""
@@ -190,8 +196,20 @@ class Definitions(Values):
             elif isinstance(each, ast.Assign | ast.AnnAssign) and each.value:
                 targets = each.targets if isinstance(each, ast.Assign) else [each.target]
                 name = ",".join(map(ast.unparse, targets))
-                if name in members and _is_data(name, kind):
+                if name in (fields := _fields_of(kind)):
+                    self._set_field(each, fields[name].default)
+                elif name in members and _is_data(name, kind):
                     each.value = self._unless_recursive(members[name], each.value)
+
+    def _set_field(self, node: ast.Assign | ast.AnnAssign, default: object) -> None:
+        """Put the default of a field into `x: int = 1`, `field(default=1)` or `Field(1)`."""
+        call = node.value
+        if not isinstance(call, ast.Call) or ast.unparse(call.func).split(".")[-1] not in FIELD:
+            node.value = node.value if ast.unparse(node).endswith("...") else self._node(default)
+            return
+        call.args = [n if isinstance(n, ast.Constant) else self._node(default) for n in call.args]
+        for keyword in (each for each in call.keywords if each.arg == "default"):
+            keyword.value = self._node(default)
 
     def _set_defaults(self, node: FunctionNode, function: FunctionType) -> None:
         keywords, arguments = function.__kwdefaults__ or {}, node.args
@@ -203,8 +221,9 @@ class Definitions(Values):
 
     def _unless_recursive(self, value: object, source: ast.expr) -> ast.expr:
         """Return a value's node, unless it may hold instances of its class. `_update` sets those."""
-        is_empty = isinstance(source, ast.List | ast.Dict) and not ast.unparse(source).strip("[]{}")
-        return source if is_empty or isinstance(source, ast.Constant) else self._node(value)
+        is_filled_later = ast.unparse(source) in ("[]", "{}", "None", "set()", "list()", "dict()")
+        is_empty = type(value) in (list, dict, set) and not value
+        return source if is_filled_later and not is_empty else self._node(value)
 
     def _node(self, value: object) -> ast.expr:
         return ast.parse(self.expression(value), mode="eval").body
@@ -228,15 +247,32 @@ class Definitions(Values):
 
     def _define(self, name: str, source: str) -> None:
         """Add a definition, after the variables that it reads at once."""
+        tree = ast.parse(source)
+        for node in list(ast.walk(tree)):
+            self._quote_annotation(node)
+            if isinstance(node, ast.Attribute) and node.attr == "__subclasses__":
+                raise CannotCarry(
+                    "__subclasses__() hides which classes are meant", "List them instead"
+                )
+            if isinstance(node, ast.Attribute) and (module := self._module_at(node)):
+                self.expression(module)  # as after `import scipy.stats`
+            if isinstance(node, ast.Call) and getattr(node.func, "attr", "") in ("query", "eval"):
+                self._wanted += [(word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))]
+        source = ast.unparse(tree)
         for variable, is_read_at_once in _globals_in(self.draft.compiled(source)):
             if is_read_at_once:
                 self._bind(variable, name)
             else:
                 self._wanted.append((variable, name))
-        for node in ast.walk(ast.parse(source)):
-            if isinstance(node, ast.Attribute) and (module := self._module_at(node)):
-                self.expression(module)  # as after `import scipy.stats`
         self.add(source)
+
+    def _quote_annotation(self, node: ast.AST) -> None:
+        """Quote one that names a class which comes later. In a cell, it has meant an earlier version."""
+        for field in ("annotation", "returns"):
+            if (annotation := getattr(node, field, None)) is not None:
+                names = (each.id for each in ast.walk(annotation) if isinstance(each, ast.Name))
+                if any(id(self.cells.variables.get(name)) in self._unfinished for name in names):
+                    setattr(node, field, ast.Constant(ast.unparse(annotation)))
 
     def _module_at(self, node: ast.expr) -> ModuleType | None:
         found = None
@@ -269,10 +305,16 @@ def _expect_alike(name: str, original: object, copy: object) -> None:
         raise CannotCarry(f"{name} is no longer what its source makes", RUN_AGAIN)
 
 
+def _fields_of(kind: type) -> dict[str, Any]:
+    return {
+        **vars(kind).get("__pydantic_fields__", {}),
+        **vars(kind).get("__dataclass_fields__", {}),
+    }
+
+
 def _is_data(name: str, kind: type) -> bool:
-    """Return whether an attribute of a class is what was assigned, and no declaration of a field."""
-    is_declared = issubclass(kind, Enum) or name in getattr(kind, "__dataclass_fields__", ())
-    return not is_declared and not hasattr(type(vars(kind)[name]), "__get__")
+    """Return whether an attribute of a class is what was assigned to it."""
+    return not issubclass(kind, Enum) and not hasattr(type(vars(kind)[name]), "__get__")
 
 
 def _globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 import __future__
 
+import copy
+import gc
 import hashlib
 import os
 import random
@@ -10,8 +12,10 @@ import re
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
+from enum import Enum
 from itertools import pairwise
 from pathlib import Path
+from types import ModuleType
 
 from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.config.imported.sources import is_own, sources_of
@@ -75,6 +79,7 @@ def model_file(title: str, model: object, choices: Choices) -> ModelFile:
         return _written(title, model, choices, shared) if shared else found
     finally:
         random.setstate(state)  # the draft has seeded generators from it
+        gc.collect()  # until then, its classes are among those of their bases
 
 
 def _written(title: str, model: object, choices: Choices, shared: dict[int, object]) -> ModelFile:
@@ -87,7 +92,7 @@ def _written(title: str, model: object, choices: Choices, shared: dict[int, obje
     for parameter, values in choices.items():
         with refusing(f"the parameter {parameter}"):
             lookup = draft.new_name(f"{parameter}_called")
-            table = writer.expression(dict(sorted(values.items())))
+            table = writer.expression({k: _as_it_is(values[k], writer) for k in sorted(values)})
             writer.add(f"def {lookup}(_label):\n    return {table}[_label]")
         lookups[parameter] = f"{path.stem}:{lookup}"
     writer.finish()
@@ -95,11 +100,18 @@ def _written(title: str, model: object, choices: Choices, shared: dict[int, obje
         if is_secret("", statement.encode()):
             raise ConfigurationError(
                 f"`{re.split('[=(:]', statement)[0].strip()}` seems to hold a key or a password, and would "
-                "be stored with the model. Let the model read it from os.environ"
+                "be stored with the model. Let the model read it from os.environ. If it is none, rename it"
             )
     imports = [*_search_path(draft, title), *draft.imports]
     text = draft.first_line + _joined(["\n".join(imports) + "\n", *draft.statements])
     return ModelFile(path, text, name, lookups, sorted(set(writer.generators)))
+
+
+def _as_it_is(value: object, writer: Definitions) -> object:
+    """Return a copy of data from a module of the user's. An import would lack what cells have changed."""
+    is_data = not (callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object)
+    home = writer.home_of(value) if is_data else None
+    return copy.copy(value) if home and is_own(sys.modules[home[0]]) else value
 
 
 def _search_path(draft: Draft, title: str) -> list[str]:

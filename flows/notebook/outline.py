@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from datetime import date
 from enum import Enum, EnumType
 from numbers import Number
+from pathlib import PurePath
 from types import CellType, FunctionType
 from typing import Any
 
@@ -39,7 +41,7 @@ def outline(value: Any, depth: int = 0) -> object:
         return value.__name__
     if isinstance(value, Enum):
         return value.name, outline(value.value, depth + 1)
-    if value is None or isinstance(value, Number | str | bytes):
+    if value is None or isinstance(value, Number | str | bytes | PurePath | date):
         return repr(value)
     if isinstance(value, set | frozenset):
         return sorted(repr(outline(item, depth + 1)) for item in value)
@@ -53,8 +55,10 @@ def _parts(value: Any) -> list[object]:
         return list(value)
     if isinstance(value, dict):
         return [*value, *value.values()]
+    if hasattr(type(value), "to_numpy"):  # of pandas
+        return [value.to_numpy()]
     if isinstance(value, np.ndarray):
-        return [value.tolist()]
+        return [value.tolist() if value.dtype.hasobject else value.tobytes()]
     if isinstance(value, FunctionType):
         return [value.__defaults__, value.__kwdefaults__, *enclosed_by(value).values()]
     return list(functions_in(value))

@@ -14,6 +14,7 @@ import sys
 import zlib
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from enum import Enum
 from itertools import accumulate
 from types import ModuleType
@@ -23,6 +24,7 @@ import numpy as np
 
 from quorumlab.flows.notebook.cells import CannotCarry, Cells
 from quorumlab.flows.notebook.draft import Draft
+from quorumlab.flows.notebook.outline import outline
 
 MAX_READABLE = 1_000
 """Longer arrays and bytes are compressed."""
@@ -121,7 +123,7 @@ class Values(ABC):
         if type(value) is dict:
             pairs = (f"{self.expression(k)}: {self.expression(v)}" for k, v in value.items())
             return f"{{{', '.join(pairs)}}}"
-        items = value if _has_steady_hash(tuple(value)) else sorted(value, key=repr)
+        items = _in_order(value)
         return f"{self.expression(type(value))}([{self._listed(items)}])"
 
     def _constant(self, value: Any) -> str | None:
@@ -139,7 +141,11 @@ class Values(ABC):
         return None
 
     def _object(self, value: Any, name: str) -> str:
-        maker, arguments, state, items, pairs, setter = _parts_of(value)
+        maker, arguments, state, items, pairs, setter = self._as_view(value, name) or _parts_of(
+            value
+        )
+        if type(value).__module__.startswith("pandas."):
+            state = _without_cache(state)
         made = self.call(maker, *arguments)
         if id(value) in self.names:  # one of the arguments refers to it
             return self.names[id(value)][0]
@@ -149,13 +155,28 @@ class Values(ABC):
             self.add(f"{name}.extend([{self._listed(items)}])")
         for key, item in pairs or ():
             self.add(f"{name}[{self.expression(key)}] = {self.expression(item)}")
-        if setter is not None:
+        if getattr(value, "__dict__", None) is value:
+            self.add(f"{name}.__dict__ = {name}")
+        elif setter is not None:
             self.add(self.call(setter, value, state))
         elif state is not None and hasattr(value, "__setstate__"):
             self.add(f"{name}.__setstate__({self.expression(state)})")
         elif state is not None:
             self._add_attributes(value, name, *(state if type(state) is tuple else (state, {})))
         return name
+
+    def _as_view(self, value: Any, name: str) -> tuple[Any, ...] | None:
+        """Return the parts of a variable's array, if it shares its memory with that of another."""
+        if not name or type(value) is not np.ndarray:
+            return None
+        whole = value.base if type(value.base) is np.ndarray else value
+        if self._seen.setdefault(id(whole), value) is not value:
+            self._shared[id(whole)] = whole
+        is_plain = whole.flags.c_contiguous and not whole.dtype.hasobject
+        if whole is value or id(whole) not in self._shared or not is_plain:
+            return None
+        offset = value.ctypes.data - whole.ctypes.data
+        return np.ndarray, (value.shape, value.dtype, whole, offset, value.strides), *[None] * 4
 
     def _add_attributes(self, value: object, name: str, own: Any, slots: Any) -> None:
         kept = {key: part for key, part in (own or {}).items() if not self._is_cache(value, key)}
@@ -198,6 +219,24 @@ def _likely_modules(value: Any) -> Iterator[str]:
     for owner in owners:
         if isinstance(module := getattr(owner, "__module__", None), str):
             yield from accumulate(module.split("."), "{}.{}".format)
+    yield "types"  # for NoneType
+
+
+def _in_order(members: Any) -> list[Any]:
+    """Return the members of a set in one order for all processes: one that makes the same set, if found."""
+    if not _has_steady_hash(present := tuple(members)):
+        return sorted(members, key=lambda each: repr(outline([each, getattr(each, "__dict__", 0)])))
+    if tuple(set(present)) != present:
+        with suppress(TypeError):  # numbers beside tuples
+            return sorted(members)
+    return list(present)
+
+
+def _without_cache(state: Any) -> Any:
+    """Return the state of an object of pandas, without what reading it has added."""
+    if type(state) is tuple:
+        return tuple(map(_without_cache, state))
+    return {k: v for k, v in state.items() if k != "_cache"} if type(state) is dict else state
 
 
 def _has_steady_hash(value: object) -> bool:

@@ -46,7 +46,10 @@ class Host:
         self._spare = spare = _spares.pop(self.key, None)
         if spare is not None:
             spare.await_pause()
-        self.store, self.checkout = store, Checkout(version, store, spare and spare.checkout)
+        self.store, self.checkout = (
+            store,
+            Checkout(version, store, spare.checkout if spare else None),
+        )
         self.written = WrittenFiles(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""

@@ -142,7 +142,7 @@ def assert_undisturbed(
     """Check that the experiment ended like one without faults, and that its ledger verifies."""
     found = end_of(program, mlflow)
     for part, expected in undisturbed.items():
-        assert found[part] == expected, part
+        assert found[part] == expected, f"{part}: {found[part]!r:.500}"
     assert unknown_checkpoints(program) == set()
     verified = program.run("verify")
     assert verified.returncode == 0, verified.stdout + verified.stderr

@@ -22,6 +22,8 @@ MODEL = """
     class Ward:
         seed: int = 0
 
+    USUAL = Ward()
+
     def echo(a=1, b={"kept": 1}, ward=Ward(), seed=0):
         return {"got": zlib.crc32(repr((a, b, ward)).encode()), "its_seed": seed}
 
@@ -47,7 +49,7 @@ def models(tmp_path, monkeypatch):
         ("a", [1.0, 0.1 + 0.2, None, False, 10**20]),
         ("a", [(1, 2), [1, 2], {1: (2,)}, "(1, 2)", None]),
         ("a", [int, math.sqrt, None, math.inf, Path("p"), np.eye(2), np.ones((1, 2))]),
-        ("b", [{"z z": 1, "a": {"${x}": 2}}, {}]),
+        ("b", [{"z z": 1, "a": {"${x}": 2}}, {}, {"x": 1, "y": 2}, {"y": 2, "x": 1}]),
     ],
 )
 def test_values_arrive_as_given(models, name, values, capsys):
@@ -58,7 +60,8 @@ def test_values_arrive_as_given(models, name, values, capsys):
 
 
 def test_a_data_frame_keeps_the_types_of_its_columns(models):
-    table = pd.DataFrame({"a": [1, 2], "b": [0.5, 1.0], "ward": [models.Ward(3), models.Ward(4)]})
+    models.USUAL.seed = 3
+    table = pd.DataFrame({"a": [1, 2], "b": [0.5, 1.0], "ward": [models.USUAL, models.Ward(4)]})
     done = run(*QUICK, model=models.echo, parameters=table, replicates=np.int64(1), name="007")
     texts = b"(1, 0.5, Ward(seed=3))", b"(2, 1.0, Ward(seed=4))"
     assert list(done.runs["got"]) == list(map(zlib.crc32, texts))

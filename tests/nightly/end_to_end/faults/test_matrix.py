@@ -126,7 +126,13 @@ def test_stopped_driver_that_wakes_up_changes_nothing(
     """Its lock is lost, so another command has finished the experiment in the meantime."""
     first = start_with(program, "checkpoint.write:3:stop")
     program.wait_for(first, lambda: is_stopped(first))
-    (program.workspace / "drivers/matrix.turn").unlink()
+    if (program.workspace / "ledger.db").exists():
+        (program.workspace / "drivers/matrix.turn").unlink()
+    else:
+        assert program.query(
+            "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_database AS d ON d.oid = database "
+            "WHERE locktype = 'advisory' AND datname = current_database()"
+        )
     second = program.run(*command(program))
     assert second.returncode == 0, second.stderr
     first.send_signal(signal.SIGCONT)

@@ -81,6 +81,25 @@ NOTEBOOKS = {
     "magics and shadowed names": [
         "%precision\nmax = 3\nif max:\n def f(): return max, '''a\n b'''"
     ],
+    "fields of their time": [
+        "import dataclasses as d, pathlib, pydantic, enum; N = 'a'; S = enum.Enum('State', 'S I')",
+        "@d.dataclass\nclass C:\n p: object = pathlib.Path(N)\n q: str = d.field(default=N)",
+        "class P(pydantic.BaseModel):\n a: str = N\n b: str = pydantic.Field(N)\nN = 'b'",
+        "def f(): return C().p, C().q, P().a, P().b, S.I.value",
+    ],
+    "views and aliases": [
+        "import numpy as np; W = np.zeros((2, 3)); S = W[1, ::-2]\nclass A: L = []\nL = A.L",
+        "def f(): S[0] += 1; L.append(1); return W.tolist(), A.L",
+    ],
+    "annotation of an earlier version": [
+        "import typing; Q = typing.Optional[int]\nclass A: pass",
+        "class A:\n def v(self, other: A) -> Q: return 1",
+        "def f(): return A().v(None)",
+    ],
+    "query": [
+        "import pandas as pd; k = 0; t = pd.DataFrame({'a': [0, 1], 'd': pd.date_range('2020', periods=2)})",
+        "def f(): return len(t.query('a > @k')), repr(t.describe()), repr(t)",
+    ],
     "mesa": [
         "import mesa\nclass A(mesa.Agent): pass",
         "class M(mesa.Model):\n def __init__(self): super().__init__(rng=1); A.create_agents(self, 3)",
@@ -94,6 +113,7 @@ REFUSED = {
     "get_ipython, which f reads": ["def f():\n !ls"],
     "api_key` seems": ["api_key = 'abcdefg123'", "def f(): api_key"],
     "big, which f reads.*8 MB": ["import os; big = os.urandom(7_000_000)", "def f(): big"],
+    "List them": ["class A: pass", "def f(): A.__subclasses__()"],
     "%%writefile": ["%%time\ndef f(): ..."],
     "S, which f reads.*Run its cell again": [
         "import enum\nN = 1\nclass S(enum.Enum): A = N\nN = 2",
@@ -128,7 +148,7 @@ def test_file_gives_what_the_cells_give(notebook, name):
     assert runpy.run_path(str(file.path))["f"]() == model()
 
 
-@pytest.mark.parametrize("name", ["data", "mesa", "global generators", "decorators"])
+@pytest.mark.parametrize("name", ["data", "query", "mesa", "global generators", "decorators"])
 def test_other_cells_do_not_change_the_file(notebook, name):
     before = model_file("f", notebook(*NOTEBOOKS[name]), {}).text
     assert model_file("f", notebook("import json; unread = 1; f()"), {}).text == before

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from ..hooks import is_from
 from ..messages import Request
-from ..protocol import Values, doubt
+from ..protocol import Values
 from ..reading.mesa_names import private
 from . import arguments
 from .arguments import (
@@ -129,8 +129,13 @@ class Steps(Function):
         )
         self.scenario = _scenario_of(factory, self.parameters.get("scenario"))
         self.of_class, self.of_step = self.parameters, _needed_by_step(factory)
+        self._preset: Values = {}
+        """The values of a default such as `scenario=Scenario(n=5)`."""
         if self.scenario is not None:
             defaults = dict(_defaults_of(self.scenario), rng=None)
+            if isinstance(usual := self.parameters["scenario"].default, self.scenario):
+                self._preset = {k: getattr(usual, k) for k in defaults if k != "rng"}
+            defaults.update(self._preset)
             self.of_class = {
                 k: v for k, v in self.of_class.items() if k not in ("scenario", *defaults)
             }
@@ -169,6 +174,7 @@ class Steps(Function):
         classes = request["classes"]
         if self.scenario is not None:
             values = {name: given.pop(name) for name in list(given) if name not in self.of_class}
+            values = {**self._preset, **values}
             given["scenario"] = call(self.scenario, self.parameters, values, classes, make)
         if simulator is not None:
             given["simulator"] = simulator
@@ -178,27 +184,7 @@ class Steps(Function):
         """Return the model ready for its first step."""
         simulator = self.new_simulator()
         model = self.make(given, request, simulator=simulator)
-        call_step = self.step_caller(given, request)
-        driver = Driver(model, request, self.parameters, simulator, call_step)
-        if unused := self._unused_defaults(given):
-            text = "Runs take the defaults of the scenario's class, but the model's default scenario has {subjects}"
-            advice = "To use these values, set them with parameters.NAME=VALUE."
-            driver.report.warn(doubt("default-scenario", text, unused, advice))
-        return driver
-
-    def _unused_defaults(self, given: Values) -> list[str]:
-        """Return the values in `scenario=Scenario(n=5)` for which a run has those of the class."""
-        if self.scenario is None:
-            return []
-        default = parameters_of(self.factory)["scenario"].default
-        own = vars(default) if isinstance(default, self.scenario) else {}
-        return [
-            f"{name}={own[name]!r:.40}"
-            for name, usual in _defaults_of(self.scenario).items()
-            if name != "rng"
-            and repr(own.get(name, usual)) != repr(usual)
-            and (name not in given or repr(converted(given[name], usual)) == repr(usual))
-        ]
+        return Driver(model, request, self.parameters, simulator, self.step_caller(given, request))
 
 
 def _needed_by_step(factory: Any) -> dict[str, Parameter]:

@@ -90,11 +90,11 @@ def test_scenario_without_its_defaults_is_refused():
         Steps(model_with(type("Town", (Scenario,), {})))
 
 
-@pytest.mark.parametrize(("n", "expected"), [(3, ["n=50"]), (50, []), (8, [])])
-def test_unused_value_of_a_default_scenario_is_named(n, expected):
+@pytest.mark.parametrize(("given", "expected"), [({}, 50), ({"n": 3}, 3)])
+def test_default_scenario_keeps_its_values(given, expected):
     town = type("Town", (Scenario,), {"_scenario_defaults": {"n": 3, "size": 2}})
-    driver = Steps(model_with(town(n=50, size=2))).start({"n": n}, REQUEST)
-    assert subjects(driver.report, "default-scenario") == expected
+    driver = Steps(model_with(town(n=50, size=2))).start(given, REQUEST)
+    assert driver.model.scenario.n == expected
 
 
 def test_data_set_that_was_never_due_has_only_the_last_state():
