@@ -24,6 +24,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.models.external.parameters import LITERAL
 from quorumlab.sim_core.models.external.settings import ExternalExperiment
+from quorumlab.sim_core.models.external.worker.calling.arguments import parameters_of
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import listed, shortened
@@ -84,11 +85,16 @@ class Arguments:
         parameters = Parameters.of(self.parameters)
         words = [_setting(name, v) for name, v in self.settings.items() if v is not None]
         if seeds := parameters.take_seeds():
-            if self.settings["replicates"] not in (None, len(seeds[1])):
+            if self.settings["replicates"] is not None:
                 raise ConfigurationError(
                     f"parameters has {seeds[0]}, whose values are the replicates. Remove it, or replicates"
                 )
             words += [f"seed_parameter={seeds[0]}", f"experiment.seeds={override_value(seeds[1])}"]
+        for name, value in () if parameters.is_table else (self.parameters or {}).items():
+            if type(value) in (tuple, set) and _has_number_as_default(self.model, name):
+                self.warnings.append(
+                    f"{name} gets the whole {type(value).__name__}. To sweep it, pass a list."
+                )
         rows = parameters.rows(is_exact=callable(self.model))
         _expect_once([*words, *rows[0]], [*self.overrides, *others])
         of_model = self._model_overrides(parameters)
@@ -170,6 +176,11 @@ def _expect_python(model: Any, names: Sequence[str]) -> None:
                 f"parameters: {name} takes finite numbers, texts, and lists and dictionaries of them. "
                 "Other objects can only be whole arguments of a Python function or class"
             )
+
+
+def _has_number_as_default(model: Any, name: str) -> bool:
+    parameter = parameters_of(model).get(name) if callable(model) else None
+    return parameter is not None and isinstance(parameter.default, int | float)
 
 
 def _is_from_main(model: Any) -> bool:

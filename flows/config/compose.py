@@ -358,6 +358,8 @@ def _short(override: str, change_section: str | None = None) -> str:
     ('then-lax', 'then-limit-0.2')
     """
     key, _, value = override.lstrip("+~").partition("=")
+    if isinstance(override, Given) and isinstance(override.value, float):
+        value = repr(float(f"{override.value:.12g}"))  # linspace gives 0.30000000000000004
     clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", value).strip("-")
     group, _, package = key.partition("@")
     if re.match(r"[\['\" ]*-([\d.]|inf)", value):  # a label cannot begin with a hyphen

@@ -8,7 +8,7 @@ from typing import Any
 import altair as alt
 
 from quorumlab.flows.notebook.kernel import is_in_kernel
-from quorumlab.sim_core.charts.theme import without_row_limit
+from quorumlab.sim_core.charts.theme import CONFIG, without_row_limit
 
 DESCRIPTION, RENDERER = "Results of a quorumlab experiment", "quorumlab"
 
@@ -27,7 +27,8 @@ def for_caller(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
             is_ours = "params" not in spec and DESCRIPTION in json.dumps(spec, default=str)
             renderer = as_picture if is_ours else usual  # other charts stay interactive
             assert renderer is not None
-            return renderer(spec, **metadata)
+            style = {"config": CONFIG | spec.get("config", {})} if is_ours else {}
+            return renderer(spec | style, **metadata)
 
         alt.renderers.register(RENDERER, render)
         alt.renderers.enable(RENDERER, **options)

@@ -6,9 +6,11 @@ import io
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 from rich.console import Console
 
+from quorumlab.flows.results import Results
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.findings.findings import Findings
@@ -18,6 +20,7 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.session import Session
 
+CELL_ENDED = "post_run_cell"
 UPDATE_SECONDS = 0.5
 WIDTH, TABLE_LINES, MAX_STATEMENTS = 100, 14, 2
 
@@ -26,13 +29,16 @@ class NotebookProgress(Terminal):
     """Shows a bar, and then the answer. All that a terminal would show is behind a click."""
 
     def __init__(self) -> None:
+        from IPython import get_ipython
         from IPython.display import display
 
+        self._events = get_ipython().events
         self._printed = io.StringIO()
         super().__init__(_plain_console(self._printed))
         self._template, self._thread = template("progress"), threading.current_thread()
         self._name, self._state, self._table, self._failure = "", "preparing", "", ""
-        self._statements, self._warnings = list[str](), list[str]()
+        self._edits, self._warnings = list[str](), list[str]()
+        self._found: Findings | None = None
         self._is_over, self._next_update = False, 0.0
         self._handle = display(self._content(), raw=True, display_id=True)
 
@@ -71,15 +77,12 @@ class NotebookProgress(Terminal):
     def changed(self, found: Findings, session: Session) -> None:
         """Show what an edit has done."""
         super().changed(found, session)
-        self._statements.append(". ".join([found.answer.heading, *found.answer.texts[:1]]))
+        self._edits.append(". ".join([found.answer.heading, *found.answer.texts[:1]]))
 
     def compared(self, outcome: Outcome) -> None:
         """Show the first findings in place of the provisional means."""
         super().compared(outcome)
-        found = outcome.conclusion
-        self._statements[:0] = [each.text for each in found.headline[:MAX_STATEMENTS]]
-        self._warnings += map(str, found.warnings)
-        self._table = ""
+        self._found, self._table = outcome.conclusion, ""
         self._update()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
@@ -103,6 +106,15 @@ class NotebookProgress(Terminal):
                 True,
             )
         self._update()
+        self._events.register(CELL_ENDED, self._after_cell)
+
+    def _after_cell(self, ended: Any) -> None:
+        """Drop the answer if the cell has shown the results, which have it too."""
+        self._events.unregister(CELL_ENDED, self._after_cell)
+        shown = getattr(ended, "result", None)
+        if isinstance(shown, Results) and shown.name == self._name:
+            self._found = None
+            self._update()
 
     def _update(self) -> None:
         if threading.current_thread() is self._thread:  # only it belongs to the cell
@@ -113,17 +125,19 @@ class NotebookProgress(Terminal):
         line = f"{self._name}: {self._state}" if self._name else self._state
         if self._n_runs and not self._is_over:
             line += f", {self._n_ended:,} of {self._n_runs:,} runs"
+        headline, doubts = (self._found.headline, self._found.warnings) if self._found else ((), ())
+        statements = [*(each.text for each in headline[:MAX_STATEMENTS]), *self._edits]
+        warnings = dict.fromkeys([*self._warnings, *map(str, doubts)])
         html = self._template.render(
             line=line,
             share=None if self._is_over else self._done / self._total,
             printed=self._printed.getvalue(),
             table=self._table,
-            statements=self._statements,
-            warnings=dict.fromkeys(self._warnings),
+            statements=statements,
+            warnings=warnings,
             failure=self._failure,
         )
-        warnings = (f"warning: {text}" for text in dict.fromkeys(self._warnings))
-        lines = line, *self._statements, *warnings, self._failure
+        lines = line, *statements, *(f"warning: {text}" for text in warnings), self._failure
         return {"text/html": html, "text/plain": "\n".join(filter(None, lines))}
 
 

@@ -99,7 +99,11 @@ def _of_a_step(binding: Binding) -> str:
             + _guessed(binding, "read_again")
         )
     if binding.source == "collectors":
-        return "Mesa's table, as the model collects it" + _guessed(binding, "read_again")
+        guessed = _guessed(binding, "read_again")
+        return (
+            f"Mesa's table, as the model collects it{guessed}"
+            + "; read again at the end" * bool(guessed)
+        )
     return f"{AFTER_EACH_STEP.get(str(binding.source), 'what it reports')} after each step"
 
 

@@ -100,7 +100,10 @@ def test_edits_give_new_results_and_a_restart_the_old_ones(tmp_path):
         assert len(error["traceback"]) == 1
         assert "kind" in error["evalue"]
     with kernel_in(folder) as kernel:
-        assert "(4 reused)" in kernel.line("UNREAD += '!'; sweep();")
+        (_, progress), (_, results) = kernel.run("UNREAD += '!'; sweep()")
+        assert "(4 reused)" in progress["data"]["text/plain"]
+        assert "money" not in progress["data"]["text/plain"].partition("towns against")[0]
+        assert "money" in results["data"]["text/html"]
     (folder / "Town_from_cells.py").unlink()
     made = Program(folder).run("archive", "towns", "../towns.zip")
     assert made.returncode == 0, made.stderr

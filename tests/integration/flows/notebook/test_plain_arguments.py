@@ -77,6 +77,13 @@ def test_the_recorded_command_makes_the_same_runs(models):
     assert "(4 reused)" in said.out
 
 
+def test_a_tuple_is_one_value_and_a_label_is_rounded(models, capsys):
+    grid = {"a": (1, 2), "b": [0.1 + 0.2, 1.0]}
+    done = run(*QUICK, model=models.echo, parameters=grid, replicates=1)
+    assert list(done.runs["label"]) == ["b-0.3", "b-1.0"]
+    assert "To sweep it, pass a list" in capsys.readouterr().out
+
+
 def test_search_takes_the_same_arguments(models):
     plain = {"model": models.bowl, "parameters": {"centre": 2}, "replicates": 2, "name": "s"}
     found = optimise(*QUICK, metric="y:lower", factors={"x": range(4)}, **plain)
