@@ -31,6 +31,7 @@ UNTITLED = "experiment"
 VIEW = "mlflow.sharedViewState."
 """Prefix of the tags of an MLflow experiment that keep its saved views."""
 DESCRIPTION, DESCRIPTION_PIXELS = "attributes.`Description`", 420
+FEWEST_LETTERS = 10
 LETTER_PIXELS, MARGIN_PIXELS = 7, 50
 """MLflow would cut each heading right after `parameters.`."""
 LINK = "Points with their means: "
@@ -109,7 +110,8 @@ def save_view(
     if any(point.has_errors for point in points):
         columns.append(DESCRIPTION)
     widths = {
-        column: LETTER_PIXELS * len(column.split("`")[1]) + MARGIN_PIXELS for column in columns
+        column: LETTER_PIXELS * max(FEWEST_LETTERS, len(column.split("`")[1])) + MARGIN_PIXELS
+        for column in columns
     }
     wholes = (f"tags.`{KIND}` != '{kind}'" for kind in ("experiment", KINDS["experiment"]))
     state = {

@@ -179,7 +179,7 @@ class Display:
         """Put an error at the start of a run's description. A point's name also says that it fails."""
         from mlflow.entities import RunTag
 
-        name = f"{content.name} (failing)" if content.kind == "point" else content.name
+        name = f"failing: {content.name}" if content.kind == "point" else content.name
         wanted = self._tags(
             place, replace(content, name=name, note=with_error(content.note, error))
         )
