@@ -229,7 +229,7 @@ class Terminal(ProgressListener):
     def changed(self, found: Findings, session: Session) -> None:
         """Keep what an edit has done, to show it below the answer. Many changes get no table."""
         is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
-        notes = [note for note in found.answer.notes if is_few or note != found.answer.legend]
+        notes = list(found.answer.notes)
         notes += [
             f"{s.text} {_command(session, *s.command)}" for s in found.next_steps if not is_few
         ]

@@ -125,10 +125,21 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
             continue
         where, largest = _largest(groups[verdict], n_points)
         text = f"{metric} {UNSURE[verdict].format(where)}{_example(groups[verdict], largest)}"
-        yield Statement(
-            text + f"; {largest.advice}" * (verdict == Verdict.TOO_FEW), largest.caution
-        )
+        if verdict == Verdict.TOO_FEW:
+            text = _inconclusive(groups[verdict], where, largest)
+        yield Statement(text, largest.caution)
         verdicts.append(verdict)
+
+
+def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) -> str:
+    """Say which way the points have moved, if they agree. A count of replicates needs a clear size."""
+    ways = {"higher" if (c.found.difference or 0) > 0 else "lower" for c in group}
+    text = UNSURE[Verdict.TOO_FEW].format(where)
+    if len(ways) == 1 and all(c.found.difference for c in group):
+        text = f"seems {ways.pop()} than before {where}, but that is inconclusive"
+    is_vague = largest.replicates_to_settle is None and largest.found.sd
+    advice = "add replicates to tell it from chance" if is_vague else largest.advice
+    return f"{largest.metric} {text}{_example(group, largest)}; {advice}"
 
 
 def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Comparison]:

@@ -64,6 +64,8 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
     if not earlier or not outcome.counts[State.FINISHED]:
         return
     old = earlier[-1] if outcome.state == earlier[-1].state == State.FINISHED else earlier[0]
+    if old is not earlier[0]:
+        session.note(f"all runs pass now, unlike those of {earlier[0].name}")
     try:
         _compare(session, outcome.results.records, find_experiment(session.ledger, old.name))
     except QuorumlabError as error:  # it is deleted or damaged, which must not cost today's answer

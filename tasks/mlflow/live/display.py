@@ -176,13 +176,10 @@ class Display:
     def _explain(
         self, client: MlflowClient, place: _Place, run: str, content: Content, error: str
     ) -> None:
-        """Put an error at the start of a run's description. A point's name also says that it fails."""
+        """Put an error at the start of a run's description."""
         from mlflow.entities import RunTag
 
-        name = f"failing: {content.name}" if content.kind == "point" else content.name
-        wanted = self._tags(
-            place, replace(content, name=name, note=with_error(content.note, error))
-        )
+        wanted = self._tags(place, replace(content, note=with_error(content.note, error)))
         tags = tags_to_update(client.get_run(run), wanted)
         client.log_batch(run, tags=[RunTag(*tag) for tag in tags.items()])
         self._explained.add(run)

@@ -120,6 +120,8 @@ def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     small = ("experiment.name=shown", "simulation={nodes: 6, steps: 4}", "experiment.replicates=2")
     done = services.program.run("run", *small, "executor=inline", "output.plots=false")
     assert done.returncode == 0, done.stderr
+    assert f"{services.entries['MLflow']['address']}/#/" in done.stdout.partition("simulating")[0]
+    assert "View run" not in done.stdout
     named = {"flow_runs": {"name": {"any_": ["shown"]}}}
     (run,) = services.ask("POST", "flow_runs/filter", named).json()
     assert run["state"]["type"] == "COMPLETED"

@@ -172,9 +172,9 @@ def test_same_name_is_refused_with_the_files_or_keeps_the_old_experiment():
     assert "experiment.keep_old=true" in refused.err
     done = command(*sweep, "experiment.keep_old=true")
     (old,) = Path("workspace/experiments").glob("a-2*")
-    assert f"compared with {old.name}" in done.out
-    assert "8 more in every run" in done.out
-    assert "rate.csv changed" in call("compare", old.name, "a", columns=400).err
+    assert f"a against {old.name}" in done.out
+    assert "(+8, in every run)" in done.out
+    assert "rate.csv changed" in call("compare", old.name, "a", columns=400).out
 
 
 def test_fresh_runs_replace_the_old_ones_for_later_experiments(monkeypatch):

@@ -38,6 +38,7 @@ def test_p_allows_for_all_points_and_agrees_with_the_verdict():
     test, first = stats.ttest_1samp(extra, 0), found.comparisons[0]
     assert first.p_adjusted == pytest.approx(6 * test.pvalue)
     assert first.found.ci_high == pytest.approx(test.confidence_interval().high)
+    assert "seems higher than before" in answer.texts[0]
     assert "inconclusive" in answer.texts[0]
     assert "(+10.0 ± 5.9, p = .055); about 7 replicates would settle" in answer.texts[0]
 

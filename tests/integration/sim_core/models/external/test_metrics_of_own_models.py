@@ -71,13 +71,12 @@ def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
     assert "cost rises with speed (0.5 to 5.92)" in shown
 
 
-def test_compare_refuses_two_versions_of_a_program_but_not_two_programs():
+def test_compare_names_the_edit_between_two_versions_of_a_program():
     run("shop", "a")
     Path("m.py").write_text(MODELS.replace("500", "50"))
     run("shop", "b")
     run("other_shop", "c")
-    refused = call("compare", "a", "b")
-    assert (refused.code, "different versions" in refused.err) == (2, True)
+    assert "b against a: m.py changed" in call("compare", "a", "b").out
     assert "different versions" in call("compare", "a", "b", "--across-versions").out
     assert call("compare", "b", "c").code == 0
 

@@ -242,7 +242,7 @@ def test_code_that_is_imported_later_counts_too(run: Run, tmp_path: Path) -> Non
         ("herd.py", [], "Name a function or class of a Python file as FILE.py:NAME"),
         ("herd.py:Herd", ["parameters.seed=1"], "experiment.seed"),
         ("herd.py:Herd", ["parameters.growth=1,2"], "add --multirun"),
-        ("herd.py:Herd", ["growth=1"], "parameters.NAME=VALUE"),
+        ("herd.py:Herd", ["growth=1"], "parameters.growth=VALUE"),
         ("no.module:f", [], "No module named 'no'"),
         ("herd.py:Herd", ["parameters.groth=1"], "no parameter 'groth': did you mean growth"),
         ("herd.py:area", ["parameters.width=1", "simulation.steps=7"], "has no step"),
