@@ -113,12 +113,12 @@ class Watch:
         try:
             with spare_workers() as start_workers:
                 while True:
-                    is_over = self._round()
+                    if is_over := self._round():
+                        self._made.thin_out(self._console)
                     start_workers(self._preparations)
                     for prepare in self._preparations:
                         prepare()
                     if is_over:
-                        self._made.thin_out(self._console)
                         gc.collect()
                         self._console.print("waiting for a save; Ctrl-C ends", style="dim")
                     try:

@@ -34,8 +34,9 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     """
     began, folder, file = time.time(), Path.cwd(), Path(location).absolute()
     root, statements, read = import_root(file), list(_first_imports(file)), opened.report()["read"]
+    of_packages = {each for each in sys.path if not each.startswith(copy()["top"])}
     exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 # nosec B102 - the model's own imports
-    inputs = _loaded_files() | (opened.report()["read"].keys() - read.keys())
+    inputs = of_packages | _loaded_files() | (opened.report()["read"].keys() - read.keys())
     inputs = {path for path in inputs if not path.startswith(("/proc/", "/sys/"))}
     has_moved = Path.cwd() != folder
     reply({"done": True, "isolation_seconds": time.time() - began})
@@ -66,12 +67,8 @@ def _first_imports(file: Path) -> Iterator[str]:
 
 
 def _loaded_files() -> set[str]:
-    """Return the files of all modules, and the folders in which packages are installed."""
     files = {getattr(each, "__dict__", {}).get("__file__") for each in list(sys.modules.values())}
-    return {
-        *filter(None, files),
-        *(each for each in sys.path if not each.startswith(copy()["top"])),
-    }
+    return set(filter(None, files))
 
 
 def _last_change(paths: set[str]) -> float:
