@@ -6,6 +6,7 @@ Configurations, workspace and ledger are those of `quorumlab run`, and finished 
 
 from __future__ import annotations
 
+import logging
 import re
 import tempfile
 import warnings
@@ -236,8 +237,10 @@ def _results(
 ) -> Results:
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
-    if is_in_kernel() and not quiet:
-        with closing(NotebookProgress()) as progress:
+    logging.getLogger("ray.widgets.util").disabled = True  # it asks for them too
+    progress = NotebookProgress() if is_in_kernel() and not quiet else None
+    if progress is not None:
+        with closing(progress):
             for text in doubts:
                 progress.warn(text)
             name, failure = launch_study(config, points, terminal=progress)
@@ -253,7 +256,10 @@ def _results(
             console.print(str(failure), style="bold red", markup=False)
     if failure is not None and raise_on_failure:
         raise failure
-    return load(name, workspace=config.workspace)
+    results = load(name, workspace=config.workspace)
+    if progress is not None:
+        progress.give_way_to(results)
+    return results
 
 
 def _section(name: str, **values: Any) -> list[str]:

@@ -5,16 +5,22 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
 
 INTERRUPTED = "Finished runs are kept. Run the cell again to continue."
 
 
+def running_shell() -> Any:
+    """Return the IPython shell that has called quorumlab, or None. IPython need not be installed."""
+    ipython = sys.modules.get("IPython")
+    return ipython and ipython.get_ipython()
+
+
 def is_in_kernel() -> bool:
     """Return whether output goes to a notebook."""
-    ipython = sys.modules.get("IPython")
-    return ipython is not None and hasattr(ipython.get_ipython(), "kernel")
+    return hasattr(running_shell(), "kernel")
 
 
 @contextmanager

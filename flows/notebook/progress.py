@@ -6,11 +6,12 @@ import io
 import threading
 import time
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from uuid import uuid4
 
 from rich.console import Console
 
-from quorumlab.flows.results import Results
+from quorumlab.flows.notebook.kernel import running_shell
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.findings.findings import Findings
@@ -29,10 +30,8 @@ class NotebookProgress(Terminal):
     """Shows a bar, and then the answer. All that a terminal would show is behind a click."""
 
     def __init__(self) -> None:
-        from IPython import get_ipython
-        from IPython.display import display
-
-        self._events = get_ipython().events
+        self._events, publish = running_shell().events, running_shell().display_pub.publish
+        self._publish = partial(publish, transient={"display_id": uuid4().hex})
         self._printed = io.StringIO()
         super().__init__(_plain_console(self._printed))
         self._template, self._thread = template("progress"), threading.current_thread()
@@ -40,7 +39,7 @@ class NotebookProgress(Terminal):
         self._edits, self._warnings = list[str](), list[str]()
         self._found: Findings | None = None
         self._is_over, self._next_update = False, 0.0
-        self._handle = display(self._content(), raw=True, display_id=True)
+        self._publish(self._content())
 
     @property
     def is_live(self) -> bool:
@@ -106,20 +105,22 @@ class NotebookProgress(Terminal):
                 True,
             )
         self._update()
-        self._events.register(CELL_ENDED, self._after_cell)
 
-    def _after_cell(self, ended: Any) -> None:
-        """Drop the answer if the cell has shown the results, which have it too."""
-        self._events.unregister(CELL_ENDED, self._after_cell)
-        shown = getattr(ended, "result", None)
-        if isinstance(shown, Results) and shown.name == self._name:
-            self._found = None
-            self._update()
+    def give_way_to(self, results: object) -> None:
+        """Drop the answer if the cell ends by showing these results, which have it too."""
+
+        def after_cell(ended: object) -> None:
+            self._events.unregister(CELL_ENDED, after_cell)
+            if getattr(ended, "result", None) is results:
+                self._found = None
+                self._update()
+
+        self._events.register(CELL_ENDED, after_cell)
 
     def _update(self) -> None:
         if threading.current_thread() is self._thread:  # only it belongs to the cell
             self._next_update = time.monotonic() + UPDATE_SECONDS
-            self._handle.update(self._content(), raw=True)
+            self._publish(self._content(), update=True)
 
     def _content(self) -> dict[str, str]:
         line = f"{self._name}: {self._state}" if self._name else self._state

@@ -90,6 +90,24 @@ def delete_experiment(
     return ledger.write(write)
 
 
+def forget_attempts(ledger: Ledger, runs: Sequence[int]) -> None:
+    """Delete the rows that `delete_experiment` has emptied, if each is the only attempt at its run.
+
+    The last one stays. So no id is given out again, and a stale claim never fits a new row.
+    """
+    other = RUNS.alias().c
+    is_alone = ~exists().where(other.run_key == RUNS.c.run_key, other.id != RUNS.c.id)
+    is_empty = (RUNS.c.steps == 0) & (RUNS.c.state == State.PLANNED)
+
+    def write(connection: Connection) -> None:
+        lock_pointers(connection)
+        for part in in_parts(sorted(runs)[:-1]):
+            found = _unused(connection, among(RUNS.c.id, part) & is_empty & is_alone)
+            connection.execute(delete(RUNS).where(RUNS.c.id.in_([each.id for each in found])))
+
+    ledger.write(write)
+
+
 def release_runs(ledger: Ledger, name: str, runs: Sequence[int]) -> None:
     """Take runs out of an experiment. Their attempts stay until `clean`."""
 

@@ -21,9 +21,8 @@ def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> Non
 def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed-1.5 is better" in output
-    assert "fast is better" in output
     assert re.search(r"example-\w+: 2 points, 40 runs", output), "the study is the last sweep"
     waits = pd.read_csv(program.folder / "results.csv").groupby("label")["wait"].mean()
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
-    assert waits["fast"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
-    assert waits["slow"] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)
+    assert waits["speed-1.5"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
+    assert waits["speed-1.2"] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)

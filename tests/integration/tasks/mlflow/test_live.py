@@ -118,7 +118,8 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     run(folder, ProgressListener(), SWEEP[0], "experiment.seeds=[10,13,40,1]")
     whole = by_name(folder)["mine"]
     expect_annotations(client, whole)
-    assert "live" not in str([whole.data.metrics, whole.data.tags["mlflow.note.content"]])
+    note = whole.data.tags["mlflow.note.content"].replace(str(folder.parent), "")
+    assert "live" not in str([whole.data.metrics, note.replace(folder.name, "")])
 
 
 @pytest.mark.nightly
