@@ -22,6 +22,7 @@ from tests.support.faults.experiment import assert_undisturbed, command, is_stop
 from tests.support.services.deployments import Service
 from tests.support.services.mlflow_server import start_mlflow
 from tests.support.services.ports import free_port
+from tests.support.services.slurm import wait_until
 
 pytestmark = pytest.mark.timeout(1_200)
 ON_RAY = ("executor=ray_local", "executor.min_nodes=1", "orchestrator=none")
@@ -88,11 +89,12 @@ def test_killed_flow_goes_on_under_the_same_id(
         kill_worker(service)
     process.kill()
     service.wait_for_state(flow_run, "RUNNING" if worker_dies else "CRASHED")
+    if not worker_dies:  # it reports the crash once more, which the usual grace period waits out
+        wait_until(lambda: "infrastructure exited" in service.output())
     assert "scheduled again" in reconcile(program)
     if worker_dies:
         service.start_worker()
-    while service.wait_for_state(flow_run, "COMPLETED", "CRASHED") == "CRASHED":
-        reconcile(program)  # the worker may report the first crash late
+    service.wait_for_state(flow_run, "COMPLETED")
     assert_undisturbed(program, undisturbed)
 
 

@@ -128,6 +128,9 @@ def _changed(user, search, field):
 
 
 def _refuse_then_keep_old(user, known, search, change):
+    if known.reading.state == "failed":  # its name is free
+        _start_over(user, known, search)
+        return
     before, done = names(), user.enter(search)
     found = differences(REFUSED, done.code, "the exit code")
     expect_none(f"a search accepts another {change}", found)
