@@ -90,7 +90,7 @@ def test_killed_flow_goes_on_under_the_same_id(
     process.kill()
     service.wait_for_state(flow_run, "RUNNING" if worker_dies else "CRASHED")
     if not worker_dies:  # it reports the crash once more, which the usual grace period waits out
-        wait_until(lambda: "infrastructure exited" in service.output())
+        wait_until(lambda: "flow_runs.worker - Check whether" in service.output())
     assert "scheduled again" in reconcile(program)
     if worker_dies:
         service.start_worker()
