@@ -60,7 +60,7 @@ def _of_this_command(session: Session) -> list[Experiment]:
 
 
 def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Experiment]) -> None:
-    """Tell how each point differs from the last of its `predecessors`, or a mended one from the last good one."""
+    """Tell how each point differs from the last of its `predecessors`. After a fix, skip the failed ones."""
     if not earlier or not outcome.counts[State.FINISHED]:
         return
     old = earlier[-1] if outcome.state == earlier[-1].state == State.FINISHED else earlier[0]
