@@ -18,6 +18,7 @@ from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.load_results import chosen_workspace
 from quorumlab.flows.notebook.kernel import is_in_kernel
+from quorumlab.flows.notebook.lost_changes import lost_changes
 from quorumlab.flows.notebook.model_file import model_file, present_cells
 from quorumlab.flows.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError
@@ -136,13 +137,19 @@ class Arguments:
             bool(parameters.choices) or not file_of(sys.modules["__main__"]).endswith(".py")
         )
         words = [] if is_carried else model_overrides(model)
+        imported = [] if _is_from_main(model) else [getattr(model, "__module__", "")]
         if is_carried or parameters.choices:
             file = model_file(_title_of(model), model if is_carried else None, parameters.choices)
             file.write()
             makers |= file.lookups
+            imported += file.modules
             words = words or model_overrides(model, f"{file.path}:{file.model}" * is_carried)
             if file.generators:
                 self.warnings.append(NEW_GENERATORS.format(listed(file.generators)))
+        given = [] if parameters.is_table else (self.parameters or {}).values()
+        passed = [v for each in given for v in (each, *(each if type(each) is list else ()))]
+        modules = filter(None, map(sys.modules.get, imported))
+        self.warnings += lost_changes(present_cells(), modules, passed)
         return [*words, *(f"classes.{name}={override_value(at)}" for name, at in makers.items())]
 
 

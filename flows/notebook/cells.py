@@ -92,11 +92,19 @@ class Cells:
         return found
 
     @cached_property
+    def executed(self) -> list[ast.AST]:
+        """The statements of all cells, without the bodies of functions."""
+        return [node for tree in self._trees for node in _statements_in(tree, FUNCTIONS)]
+
+    @cached_property
     def _statements(self) -> list[Any]:
-        """Those of all cells, in the order in which they were executed."""
+        return [node for tree in self._trees for node in _statements_in(tree)]
+
+    @cached_property
+    def _trees(self) -> list[ast.Module]:
+        """All cells, in the order in which they were executed."""
         script = "".join(linecache.getlines(self.variables.get("__file__", "")))
-        texts = self.variables.get("_ih", [script])  # IPython's `In`
-        return [node for text in texts for node in _statements_in(_parsed(text))]
+        return list(map(_parsed, self.variables.get("_ih", [script])))  # IPython's `In`
 
 
 def is_source_of(node: ast.AST, code: CodeType) -> bool:
@@ -122,11 +130,11 @@ def _makes(node: ast.AST, name: str) -> bool:
     return isinstance(node, ast.ClassDef) and node.name == name
 
 
-def _statements_in(node: ast.AST) -> Iterator[ast.AST]:
+def _statements_in(node: ast.AST, skipped: tuple[type, ...] = ()) -> Iterator[ast.AST]:
     for child in ast.iter_child_nodes(node):
-        if not isinstance(child, ast.expr):
+        if not isinstance(child, (ast.expr, *skipped)):
             yield child
-            yield from _statements_in(child)
+            yield from _statements_in(child, skipped)
 
 
 def _tree_of(code: CodeType) -> ast.Module:

@@ -44,6 +44,8 @@ class ModelFile:
     lookups: dict[str, str]
     """For each parameter, the function that returns a value by its label, as `MODULE:NAME`."""
     generators: list[str]
+    modules: list[str]
+    """Those that it imports."""
 
     def write(self) -> None:
         """Write it in place of an earlier one.
@@ -104,7 +106,9 @@ def _written(title: str, model: object, choices: Choices, shared: dict[int, obje
             )
     imports = [*_search_path(draft, title), *draft.imports]
     text = draft.first_line + _joined(["\n".join(imports) + "\n", *draft.statements])
-    return ModelFile(path, text, name, lookups, sorted(set(writer.generators)))
+    return ModelFile(
+        path, text, name, lookups, sorted(set(writer.generators)), [*draft.imports.values()]
+    )
 
 
 def _as_it_is(value: object, writer: Definitions) -> object:

@@ -7,11 +7,13 @@ import sys
 import zlib
 from pathlib import Path
 
+import mesa
 import numpy as np
 import pandas as pd
 import pytest
+from mesa.examples import BoltzmannWealth
 
-from quorumlab import UserError, experiments, optimise, run
+from quorumlab import UserError, calibrate, experiments, optimise, run
 from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 
@@ -110,3 +112,31 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
     with pytest.raises(UserError, match=words):
         run(*overrides, model=models.bowl, **arguments)
     assert not Path("workspace").exists()
+
+
+@pytest.mark.usefixtures("models")
+@pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
+@pytest.mark.parametrize(("words", "steps"), [([], [4]), (["collect.every=2"], [0, 2, 4])])
+def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
+    grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
+    ours = pd.DataFrame(run(*QUICK, *words, model=BoltzmannWealth, parameters=grid, steps=4))
+    rows = mesa.batch_run(BoltzmannWealth, grid, max_steps=6, data_collection_period=1)
+    theirs = pd.DataFrame([row for row in rows if row["Step"] in steps])
+    pd.testing.assert_frame_equal(ours, theirs, check_like=True)
+
+
+def test_rows_of_a_function_have_its_metrics(models):
+    done = run(*QUICK, model=models.bowl, parameters={"x": [1, 5], "centre": 2}, replicates=1)
+    assert [(row["x"], row["centre"], row["y"]) for row in done] == [(1, 2, 1), (5, 2, 9)]
+
+
+def test_a_calibration_keeps_its_parameters_fixed(models):
+    done = calibrate(
+        *QUICK,
+        model=models.bowl,
+        parameters={"centre": -2},
+        factors={"x": {"low": 0, "high": 4}},
+        data=pd.DataFrame({"y": [9.0]}),
+        runs=200,
+    )
+    assert done.posterior["parameters.x"].median() == pytest.approx(1, abs=0.4)

@@ -12,6 +12,7 @@ from traitlets.config import Config
 
 from quorumlab import UserError
 from quorumlab.flows.notebook.model_file import model_file
+from quorumlab.flows.plain_arguments import Arguments
 
 NOTEBOOKS = {
     "changed dictionary": ["P = {'a': 1}", "def f(): return P['a']", "P['a'] = 2"],
@@ -176,3 +177,25 @@ def test_an_edited_file_is_not_overwritten(notebook):
     file.path.rename("mine.py")
     file.write()
     assert Path("mine.py").read_text() == edited
+
+
+@pytest.mark.parametrize(
+    ("line", "is_lost"),
+    [
+        ("rates.TABLE['a'] = 2", True),
+        ("rates.TABLE.update(a=2)", True),
+        ("rates.usual.a += 1", True),
+        ("own = dict(rates.TABLE); own['a'] = 2", False),
+        ("def g(): rates.usual.a = 2", False),
+        ("rates.passed['a'] = 2", False),
+    ],
+)
+def test_a_change_that_runs_do_not_get_is_named(notebook, monkeypatch, request, line, is_lost):
+    code = "import types\nTABLE, passed = dict(a=1), {}\nusual = types.SimpleNamespace(a=1)"
+    Path("rates.py").write_text(code)
+    monkeypatch.syspath_prepend(Path.cwd())
+    request.addfinalizer(lambda: sys.modules.pop("rates"))
+    model = notebook("import rates", "def f(p): return rates.TABLE['a'] * rates.usual.a", line)
+    given = Arguments([], model, {"p": sys.modules["rates"].passed}, {"name": None}, None, None)
+    given.resolved()
+    assert [text.split("`")[1] for text in given.warnings] == [line] * is_lost

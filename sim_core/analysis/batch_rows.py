@@ -1,0 +1,60 @@
+"""The results of runs as the rows that Mesa's `batch_run` returns."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
+from quorumlab.sim_core.runs.run_row import State
+
+Row = dict[str, Any]
+OF_A_TABLE = ("replicate", "step", "agent_type")
+
+
+def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
+    """Yield a row for each finished run and agent: at the last step, or as `collect.every` says.
+
+    A run that has collected nothing gives its metrics.
+    """
+    finished = [run for run in records if run.state == State.FINISHED]
+    model, agents = (_Collections(workspace, finished, name) for name in ("model", "agents"))
+    for number, run in enumerate(records):
+        if run.state != State.FINISHED:
+            continue
+        of_model, of_agents, settings = model.of(run), agents.of(run), _settings(run)
+        steps = sorted({*of_model, *of_agents}) or [run.steps]
+        metrics = {} if of_model or of_agents else run.metrics
+        for step in steps if run.config.get("collect", {}).get("every") else steps[-1:]:
+            row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
+            row |= of_model[step][-1] if step in of_model else metrics
+            for agent in of_agents.get(step) or [{}]:
+                yield row | {"AgentID" if k == "agent" else k: v for k, v in agent.items()}
+
+
+def _settings(run: RunRecord) -> Row:
+    varied = {
+        k.removeprefix("parameters."): v for k, v in {**run.point, **(run.drawn or {})}.items()
+    }
+    seed = run.config.get("seed_parameter") or "seed"
+    return {**run.config.get("parameters", {}), **varied, seed: run.model_seed}
+
+
+class _Collections:
+    """One of the tables that runs fill step by step."""
+
+    def __init__(self, workspace: Path, runs: Sequence[RunRecord], name: str) -> None:
+        self._tables = RunTables(workspace, runs, name) if name in table_names(runs) else None
+        parts = self._tables.parts if self._tables else []
+        self._parts = {id(part.run): part for part in parts if part.stored.last_step is not None}
+
+    def of(self, run: RunRecord) -> dict[float, list[Row]]:
+        """Return the rows of a run by step."""
+        found = defaultdict(list)
+        if self._tables and (part := self._parts.get(id(run))):
+            for row in self._tables.read(part).to_pylist():
+                found[row["step"]].append({k: v for k, v in row.items() if k not in OF_A_TABLE})
+        return found
