@@ -286,7 +286,7 @@ class Results(RunData):
         question = replace(
             question,
             baseline=baseline or question.baseline,
-            metrics=tuple(metrics) or question.metrics,
+            metrics=question.metrics_for(metrics),
             alpha=alpha or question.alpha,
             tradeoff=None if metrics else question.tradeoff,
         )

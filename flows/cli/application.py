@@ -4,14 +4,28 @@ from __future__ import annotations
 
 from importlib.metadata import version
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 from typer import Option
+from typer.core import TyperGroup, TyperOption
 
 from quorumlab.flows.cli.completion import complete
 
+
+class Commands(TyperGroup):
+    """Commands whose help shows no type for a flag, since it takes no value."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        for command in (self, *self.commands.values()):
+            for each in command.get_params(typer.Context(command, **command.context_settings)):
+                if isinstance(each, TyperOption) and each.is_flag:
+                    each.metavar = ""
+
+
 app = typer.Typer(
+    cls=Commands,
     name="quorumlab",
     help="Run simulations in batches and find out which design is better.",
     epilog="Start with [bold]quorumlab run +study=quickstart[/].\n\n"

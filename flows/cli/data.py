@@ -8,11 +8,15 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from quorumlab.flows.cli.application import Commands
+
 FOLDER_HELP = "Data folder. Default: QUORUMLAB_DATA or ./data."
 NameArgument = Annotated[str, typer.Argument(help="Name of the data set (quorumlab data list).")]
 FolderOption = Annotated[Path | None, typer.Option("--folder", help=FOLDER_HELP)]
 
-data_app = typer.Typer(help="List, download and check public data sets.", no_args_is_help=True)
+data_app = typer.Typer(
+    cls=Commands, help="List, download and check public data sets.", no_args_is_help=True
+)
 
 
 @data_app.command("list")

@@ -18,6 +18,7 @@ from quorumlab.flows.cli.data import data_app
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
+from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 from quorumlab.sim_core.machine.operating_system import STOP_SIGNALS, expect_unix
@@ -56,12 +57,12 @@ def main() -> None:
             "interrupted" if is_stopped else "failed" if isinstance(error, RunFailed) else "error"
         )
         text = str(error) or str(Interrupted())
-        print(f"quorumlab: {label}: {text}", file=sys.stderr)
+        show_error(f"quorumlab: {label}: {text}")
         leave(error.exit_code if isinstance(error, QuorumlabError) else Interrupted.exit_code)
     except Exception as error:  # noqa: BLE001 - from a library, or a bug
         if is_debug:
             traceback.print_exception(error)
-        print(f"quorumlab: error: {describe(error)}", file=sys.stderr)
+        show_error(f"quorumlab: error: {describe(error)}")
         leave(1)
     leave(code if isinstance(code, int) else 0)
 

@@ -118,7 +118,7 @@ def compare_experiments(
         own if len(names) == 1 else replace(own, race=None, one_at_a_time=(), with_effects=False),
         with_bands=own.with_bands if bands is None else bands,
         baseline=baseline or settings.baseline,
-        metrics=tuple(metrics) or settings.metrics,
+        metrics=own.metrics_for(metrics),
         alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
         is_deterministic=deterministic or settings.deterministic,

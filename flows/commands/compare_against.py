@@ -64,7 +64,7 @@ def compare_against(
     )
     question = replace(
         own,
-        metrics=tuple(metrics) or own.metrics,
+        metrics=own.metrics_for(metrics),
         alpha=alpha or own.alpha,
         smallest=parse_smallest(smallest_effect, own.smallest.relative),
         is_deterministic=deterministic or own.is_deterministic,

@@ -190,7 +190,11 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
         ),
         **_defaults(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
-    }, [*advice, f"quorumlab run +study={study}"]
+    }, [
+        *advice,
+        f"quorumlab run +study={study}",
+        f"# so that a night can be worse, say in conf/model/{name}.yaml which way is better",
+    ]
 
 
 def _last_sweep(folder: Path, model: ExternalSettings, name: str, study: str) -> str | None:

@@ -93,7 +93,7 @@ class Terminal(ProgressListener):
         self._steps_left: dict[str, int] = {}
         self._bar_of: dict[str, TaskID] = {}
         self._stage: TaskID | None = None
-        self._n_runs = self._n_ended = 0
+        self._n_runs = self._n_ended = self._n_failed = 0
         self._changes: Findings | None = None
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
@@ -186,12 +186,14 @@ class Terminal(ProgressListener):
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 ended = f"{self._n_ended} of {self._n_runs} runs"
+                ended += f", {self._n_failed} failed" * bool(self._n_failed)
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {ended}[/]")
 
     def ended(self, run_key: str, error: str | None) -> None:
         """Count a run, and show why it failed unless another one has failed alike."""
         with self._lock:
             self._n_ended += 1
+            self._n_failed += bool(error)
             if self._has_one_bar and self._known_errors:  # its result tells of all
                 return
             if error and (first_line := error.partition("\n")[0]) not in self._known_errors:

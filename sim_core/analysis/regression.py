@@ -22,6 +22,7 @@ Pairs = Mapping[str, tuple[Sequence[RunRecord], Sequence[RunRecord]]]
 """The old and the new runs of each point, by its new label."""
 NUMBERED = re.compile(r"p\d+(_.*)?")
 """A label that only counts the points of a design."""
+NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
 OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
 """It is a finding at this share of the level, so that it adds few false ones."""
@@ -109,7 +110,7 @@ def compare_versions(
         ),
         OTHER_UNITS: list(other_units.values()),
         "Metrics without earlier values": sorted(asked.keys() - defined(before)),
-        "Metrics that have no direction, and so are never worse": sorted(
+        NO_DIRECTION: sorted(
             {c.metric for c in comparisons if c.meaning.better == Direction.NEITHER}
         ),
         "Too few replicates to rule out a change": [

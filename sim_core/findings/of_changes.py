@@ -234,17 +234,17 @@ def _is_plane(layout: Layout) -> bool:
 
 def _map(layout: Layout, found: Regression, metric: str) -> ReportTable:
     """Return the changes of a metric over two factors."""
-    (down, across), own = (
-        layout.factors,
-        {c.point: c for c in found.comparisons if c.metric == metric},
-    )
+    axes = layout.down_and_across(0, 1)
+    down, across = (layout.factors[k] for k in axes)
+    own = {c.point: c for c in found.comparisons if c.metric == metric}
     form = number_format([0.0, *(c.found.difference or 0.0 for c in own.values())])
     values = [[math.nan] * len(across.levels) for _ in down.levels]
     texts = [["-"] * len(across.levels) for _ in down.levels]
-    for label, (row, column) in zip(layout.labels, layout.codes, strict=True):
+    for label, (row, column) in zip(layout.labels, layout.codes[:, axes], strict=True):
         if label in own and (change := own[label].found.difference) is not None:
             values[row][column] = change
             texts[row][column] = "*" * own[label].is_finding + f"{change:+z{form}}"
     rows = [Row(down.text(v), texts[k], values=values[k]) for k, v in enumerate(down.levels)]
-    title = f"Change of {metric}, with a column for each {across.name} (* more than chance)"
+    title = f"Change of {metric}, with a column for each {across.name}"
+    title += " (* more than chance)" * any(each.is_finding for each in own.values())
     return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)

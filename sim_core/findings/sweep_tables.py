@@ -22,7 +22,7 @@ from quorumlab.sim_core.findings.tables import ReportTable, Row
 
 BAR, BLOCKS = 24, "▁▂▃▄▅▆▇█"
 MAX_BESIDE, MAX_FACTORS = 3, 8
-PARTLY = "*"
+PARTLY = "~"
 
 
 def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
@@ -89,7 +89,8 @@ def _curve(
 
 
 def _map(sweep: Sweep, first: Response) -> ReportTable:
-    layout, (row, column, *hidden) = sweep.layout, sweep.axes(first)
+    layout, (strongest, second, *hidden) = sweep.layout, sweep.axes(first)
+    row, column = layout.down_and_across(strongest, second)
     down, across, others = (
         layout.factors[row],
         layout.factors[column],

@@ -61,11 +61,10 @@ def open_executor(
             executor = stack.enter_context(_start_processes(_fitting(config, needs), log))
             executor.reason = failure
         else:
-            if chosen.kind != config.kind and _min_nodes(config) > 1:
+            has_nodes = size != 1 or config.kind != "auto"
+            if chosen.kind != config.kind and _min_nodes(config) > 1 and has_nodes:
                 executor.reason = (
                     f"executor={config.kind} uses Ray from {_min_nodes(config):,} nodes"
-                    if size != 1 or config.kind != "auto"
-                    else "chosen by executor=auto; for Ray, set executor=ray_local"
                 )
         yield executor
 

@@ -15,6 +15,7 @@ from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.regression import NO_DIRECTION
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
@@ -77,6 +78,8 @@ class Night(BaseModel, frozen=True):
             if self.others
             else "No result could be compared"
         )
+        if undirected := [note for note in self.notes if note.startswith(NO_DIRECTION)]:
+            result += f". {undirected[0]}"
         text = f"Since {self.reference}: {listed(self.changes)}. {self.worse[0] + more if self.worse else result}."
         n_more = len(self.slower) - 1
         return (

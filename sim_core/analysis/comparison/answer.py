@@ -33,6 +33,9 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
 from quorumlab.sim_core.analysis.intervals import Interval, in_words, mean_and_range
 from quorumlab.sim_core.metrics.meanings import Direction
 
+BRACKETS = (
+    "Brackets give the means of the result, such as at the lowest and highest value of a factor."
+)
 CAUTION = "Caution:"
 MAX_FINDINGS = 8
 MAX_OTHERS = 3
@@ -157,7 +160,9 @@ def _of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Ans
     factors = [factor.name for factor in sweep.layout.factors]
     names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     heading = f"How do the results{' at the last step' * report.is_last_step} depend on {names}?"
-    return Answer(heading, (*_said_once(statements), *further), tuple(_notes_on_sweep(sweep)))
+    legend = BRACKETS if sweep.layout.is_grid and sweep.responses[0].shown else ""
+    notes = tuple(filter(None, [*_notes_on_sweep(sweep), legend]))
+    return Answer(heading, (*_said_once(statements), *further), notes, legend)
 
 
 def _of_response(sweep: Sweep, response: Response, ranking: Ranking | None = None) -> Statement:
@@ -190,7 +195,8 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
     elif first.outcomes and n <= FEW_RUNS:
         yield f"With {n:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
     elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
-        yield f"An effect can hide in the noise of {n:,} replicates. Four times as many halve the noise."
+        runs = f"{n:,} replicates" if sizes[0] == sizes[-1] else f"about {n:,} results a point"
+        yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
         nearest = min(sweep.effects, key=lambda effect: effect.p_holm or 1.0)
         if len(sweep.responses) > 1 and column.alpha <= (nearest.p_holm or 1.0) < 3 * column.alpha:
             yield f"{nearest.metric} comes nearest to a finding ({probability(nearest.p_holm)}, allowing for the other metrics)."

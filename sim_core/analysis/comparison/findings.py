@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from typing import Any
@@ -33,6 +33,7 @@ from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
+from quorumlab.sim_core.metrics.meanings import directed
 
 ALPHA = 0.05
 """Default family-wise error rate."""
@@ -92,6 +93,15 @@ class Question:
             is_sampled=isinstance(design, SampledDesign),
             with_bands=config.has_bands,
         )
+
+    def metrics_for(self, asked: Sequence[str]) -> tuple[str, ...]:
+        """Return other metrics, if there are any. One without a direction keeps that of this question.
+
+        >>> Question(metrics=("wait:lower", "cost:lower")).metrics_for(["wait", "cost:higher", "n"])
+        ('wait:lower', 'cost:higher', 'n')
+        """
+        known = directed(self.metrics)
+        return tuple(f"{m}:{known[m]}" if known.get(m) else m for m in asked) or self.metrics
 
 
 @dataclass(frozen=True)

@@ -102,7 +102,7 @@ def some(labels: Sequence[str]) -> str:
 
 def first_few(labels: Sequence[str]) -> tuple[str, ...]:
     """Return the labels that `some` names."""
-    named = tuple(labels[:MAX_NAMED])
+    named = tuple(labels if len(labels) == MAX_NAMED + 1 else labels[:MAX_NAMED])
     while len(named) > 1 and sum(len(_enclosed(label)) for label in named) > MAX_NAMED_CHARACTERS:
         named = named[:-1]
     return named

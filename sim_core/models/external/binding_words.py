@@ -65,7 +65,7 @@ def _seed(binding: Binding) -> str:
     elif binding.kind == "command":
         text = "none is passed"
     else:
-        text = "no parameter; Mesa or the global generators (`replay RUN --script` shows each seed)"
+        text = "no parameter, so quorumlab seeds Mesa, `random` and NumPy before each run"
     further = [f"`{name}`" for name in binding.further_seeds]
     return text + (f"; seeds of their own for {listed(further)}" if further else "")
 

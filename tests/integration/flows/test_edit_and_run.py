@@ -173,3 +173,20 @@ def test_the_first_study_of_a_project_is_the_last_sweep():
     said = attempt("+study=example", "experiment.replicates=3").out
     assert "6 of 6 runs finished (6 reused)" in said
     assert "default_model" not in said
+
+
+def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():
+    edit("staff=1", "staff=1, doors=1")
+    grid = (
+        "parameters.doors=1,2,3,4,5",
+        "comparison.metrics=[wait:higher]",
+        "comparison.enabled=true",
+    )
+    outputs = [sweep("1,2,3", *grid, "experiment.name=old").out]
+    edit("delay = 0", "delay = 1000 * doors")
+    outputs.append(sweep("1,2,3", *grid, "experiment.name=new").out)
+    outputs.append(call("compare", "new", "--against", "old", "--metric", "wait").out)
+    for out in outputs:
+        assert "with a column for each staff" in out, out
+    assert re.search(r"\n4( +\*\+4,?000){3}", outputs[-1])
+    assert "wait is better" in outputs[-1]

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.flows.terminal.errors import wrapped
 from quorumlab.sim_core.errors import UserError
 from tests.support.commands.inline import QUICK, call, run_inline
 from tests.support.network.real_data import data_set
@@ -123,3 +124,20 @@ def test_run_warns_of_traffic_that_is_mostly_attacks(tmp_path: Path) -> None:
     done = call("run", *traffic, *small, f"workspace={tmp_path}")
     assert done.code == 0, done.err
     assert "traffic.attack_share" in done.out
+
+
+@pytest.mark.parametrize("command", ["", "run", "compare", "data"])
+def test_help_shows_no_type_for_a_flag(command):
+    out = call(*command.split(), "--help").out
+    assert "--help" in out
+    assert "<bool>" not in out
+
+
+def test_an_error_breaks_between_words_but_not_in_a_command():
+    text = "quorumlab: some runs failed. Try: quorumlab resume a-name x=1.5. Or 'a b' not"
+    assert list(wrapped(text, 18)) == [
+        "quorumlab: some",
+        "runs failed. Try:",
+        "quorumlab resume a-name x=1.5.",
+        "Or 'a b' not",
+    ]

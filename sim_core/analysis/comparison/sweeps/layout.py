@@ -56,6 +56,10 @@ class Layout:
         """Return the place of a factor."""
         return [factor.name for factor in self.factors].index(name)
 
+    def down_and_across(self, first: int, second: int) -> list[int]:
+        """Order two factors for a table. Results play no part, so that an edit does not turn it."""
+        return sorted((first, second), key=lambda k: (-len(self.factors[k].levels), k))
+
     def settings(self, cell: int) -> str:
         """Return the values of a cell in words."""
         return ", ".join(f"{f.name} {f.text(f.values[cell])}" for f in self.factors)

@@ -211,7 +211,8 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
         yield f"there are no results yet {_where(layout, late)}"
     sizes = [len(column.finite.get(label, ())) for label in layout.labels]
     if layout.is_grid and 0 < sizes.count(1) < sum(size > 1 for size in sizes):
-        yield f"effects leave out the single result {_where(layout, [size == 1 for size in sizes])}"
+        where = _where(layout, [size == 1 for size in sizes])
+        yield f"only one run has a result {where}. The table shows it, but the findings leave it out"
     if n := layout.n_holes:
         yield f"{n:,} of the {n + len(layout.labels):,} combinations {'was' if n == 1 else 'were'} not run"
 

@@ -156,7 +156,10 @@ def curve(*means, **options):
             curve(math.inf, math.inf, 5, 5, sd=0),
             "10 of 20 runs have no finite value, at 2 points with a 0 to 1",
         ),
-        (curve(100, 100, 100, 1000)[:-4], "single result at a 3\nno clear effect"),
+        (
+            curve(100, 100, 100, 1000)[:-4],
+            "at a 3. The table shows it, but the findings leave it out\nno clear effect",
+        ),
         (
             noisy(lambda a, b: 50 + a * (30 if b == "x" else -3), grid(a=range(4), b="xyz")),
             "but falls where b",
@@ -234,7 +237,7 @@ def test_own_reporter_with_a_jump_leads():
         return {"fixed": 7, "age.max": jump, "count": 9 * a + k, "happy": jump, "dice": k}
 
     firsts = [line.split()[0] for line in said(runs_of(model, LINE)).splitlines()]
-    assert firsts == ["happy", "count", "age.max", "no", "the"]
+    assert firsts == ["happy", "count", "age.max", "no", "the", "Brackets"]
     assert (
         said(runs_of(model, LINE), metrics=("count:lower", "happy"))
         .splitlines()[1]

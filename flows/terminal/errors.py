@@ -1,0 +1,31 @@
+"""Print the error with which a command ends."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import sys
+from collections.abc import Iterator
+
+WORD = re.compile(
+    r"`[^`]*`\S*|'[^']*'\S*|(?:quorumlab|pip|python|sbatch|scancel) .*?(?:\.(?= )|$)|\S+"
+)
+"""A command or quoted text counts as one word, so that it can be copied."""
+
+
+def show_error(text: str) -> None:
+    """Print to stderr. In a terminal, lines break between words."""
+    if sys.stderr.isatty():
+        width = shutil.get_terminal_size().columns
+        text = "\n".join(part for line in text.split("\n") for part in wrapped(line, width))
+    print(text, file=sys.stderr)
+
+
+def wrapped(line: str, width: int) -> Iterator[str]:
+    """Yield the parts of a long line. An indented one is code, and stays whole."""
+    start, words = 0, [] if line.startswith(" ") else WORD.finditer(line)
+    for word in words:
+        if word.end() - start > width and word.start() > start:
+            yield line[start : word.start()].rstrip()
+            start = word.start()
+    yield line[start:]
