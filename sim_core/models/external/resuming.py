@@ -45,6 +45,8 @@ class Saved:
     """For the check of the seed, if that is still to come."""
     verdict: Details = field(default_factory=Details)
     """The result of that check."""
+    why_started_over: str = ""
+    """Why an earlier checkpoint of the run has failed."""
     parts: Parts | None = None
     """The rest of the model's part, if that is large."""
 

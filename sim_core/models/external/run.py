@@ -106,6 +106,7 @@ class ExternalRun(SeparateProcess):
         )
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings
+        self._why_started_over = self._saved.why_started_over
         self._saves = not is_dry and self._can_save()
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses
         is_checked = earlier or (options.is_checked and not self._saved.step)
@@ -152,7 +153,13 @@ class ExternalRun(SeparateProcess):
         details, collected = self._finish(done)
         if saved is not None:
             delivered = dict(self._folder.delivered)
-            saved = replace(saved, first_responses=[], verdict=self._verdict, appended=delivered)
+            saved = replace(
+                saved,
+                first_responses=[],
+                verdict=self._verdict,
+                appended=delivered,
+                why_started_over="",
+            )
         return [
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
@@ -218,9 +225,7 @@ class ExternalRun(SeparateProcess):
             except (ModelFailed, CheckpointMismatch) as error:
                 if is_program and isinstance(error, ModelFailed):
                     raise
-                reason = str(error).partition("\n")[0]
-                text = "Some runs started over, as their checkpoint failed: {subjects}."
-                self._warnings.append(Doubt("started-over", text, (reason,)))
+                self._why_started_over = str(error).partition("\n")[0]
             else:
                 if is_program:
                     yield first
@@ -247,6 +252,7 @@ class ExternalRun(SeparateProcess):
         return replace(
             saved,
             parts=parts,
+            why_started_over=self._why_started_over,
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
             appended=dict(self._folder.delivered),
@@ -256,6 +262,9 @@ class ExternalRun(SeparateProcess):
 
     def _finish(self, done: Response) -> tuple[Details, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
+        if self._why_started_over:
+            text = "Some runs started over, as their checkpoint failed: {subjects}."
+            self._warnings.append(Doubt("started-over", text, (self._why_started_over,)))
         opened = Opened(**done["opened"])
         unread = [] if self._saved.step else self._host.checkout.unread_edits(opened.read)
         is_lasting = self._binding.kind == "program" or "holds_files" in done

@@ -20,6 +20,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import cache, partial
+from pathlib import PosixPath, PurePosixPath
 from typing import Any
 
 from ..protocol import WORKER
@@ -276,14 +277,25 @@ def _reduce_function(function: Any) -> Any:
         return NotImplemented
     module = sys.modules.get(function.__globals__.get("__name__"))
     is_of_module = getattr(module, "__dict__", None) is function.__globals__
-    parts = marshal.dumps(function.__code__), module if is_of_module else function.__globals__
+    code = marshal.dumps(_in_file(function.__code__, ""))  # `relocation` corrects paths in texts
+    parts = code, module if is_of_module else function.__globals__, function.__name__
     state = {name: getattr(function, name) for name in FUNCTION_STATE}
-    return _then(_function, (*parts, function.__name__, function.__closure__), _set_all, state)
+    return _then(
+        _function, (*parts, function.__closure__, function.__code__.co_filename), _set_all, state
+    )
 
 
-def _function(code: bytes, scope: Any, name: str, closure: Any) -> Any:
+def _function(code: bytes, scope: Any, name: str, closure: Any, file: str = "") -> Any:
     variables = scope if isinstance(scope, dict) else vars(scope)
-    return types.FunctionType(marshal.loads(code), variables, name, None, closure)  # noqa: S302  # nosec B302
+    loaded = marshal.loads(code)  # noqa: S302  # nosec B302
+    return types.FunctionType(
+        _in_file(loaded, file or loaded.co_filename), variables, name, None, closure
+    )
+
+
+def _in_file(code: types.CodeType, file: str) -> types.CodeType:
+    inner = (_in_file(c, file) if isinstance(c, types.CodeType) else c for c in code.co_consts)
+    return code.replace(co_filename=file, co_consts=tuple(inner))
 
 
 def _reduce_cell(cell: Any) -> Any:
@@ -336,6 +348,7 @@ REDUCERS: dict[type, Reducer] = {
     property: lambda found: (property, (found.fget, found.fset, found.fdel)),
     classmethod: lambda method: (classmethod, (method.__func__,)),
     staticmethod: lambda method: (staticmethod, (method.__func__,)),
+    **dict.fromkeys((PosixPath, PurePosixPath), lambda path: (type(path), (str(path),))),
     itertools.count: _reduce_count,
     weakref.ref: _reduce_reference,
     weakref.WeakMethod: _reduce_reference,

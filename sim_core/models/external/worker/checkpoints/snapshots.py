@@ -34,6 +34,7 @@ from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .idle_objects import other_threads_run
 from .obstacles import SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
+from .relocation import place, relocated
 from .spatial_index import refusing_emptied
 
 CHECKED_STEPS = 3
@@ -99,7 +100,7 @@ def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Respons
         if due is not None:
             evidence.append(_evidence(driver.model, metrics))
         if due == driver.length:
-            header = json.dumps({"evidence": evidence, **state_file.place()}).encode()
+            header = json.dumps({"evidence": evidence, **place()}).encode()
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
             response: Response = {"step": due, "checkpoint": state, "opened": opened.report()}
             yield from state_file.handed_over(response) if snapshot == IN_FILE else [response]
@@ -191,8 +192,8 @@ def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
         file = state_file.open_unnoticed(checkpoint["file"], "rb")
     else:
         file = io.BytesIO(zlib.decompress(snapshot))
-    with file, refusing_emptied():
-        state = _loaded(io.BufferedReader(state_file.Relocated(file, then, state_file.place())))
+    with file, relocated(file, then, place()) as here, refusing_emptied():
+        state = _loaded(here)
         _restore(driver, state)
     for expected in then["evidence"]:
         if _evidence(driver.model, driver.step()) != expected:

@@ -5,7 +5,6 @@ The file is not compressed, because the engine does that faster than the standar
 
 from __future__ import annotations
 
-import io
 import os
 import time
 import zlib
@@ -16,7 +15,6 @@ from typing import IO, Any
 from .. import opened
 from ..libraries import copy
 from ..messages import Response
-from ..protocol import Unusable, Values
 from .obstacles import Obstacle
 from .written import BYTECODE
 
@@ -102,47 +100,5 @@ def open_unnoticed(path: str | Path, mode: str) -> IO[bytes]:
         return Path(path).open(mode)
 
 
-def place() -> dict[str, str]:
-    """Return where this process works, for `Relocated`."""
-    top = Path(copy()["top"])
-    return {"copy": top.name, "root": f"{top.parent}{copy()['root']}"}
-
-
 def _path() -> Path:
     return Path(copy()["top"], BYTECODE, "state")
-
-
-class Relocated(io.RawIOBase):
-    """Reads a state so that paths into its copy of the project lead into the present copy."""
-
-    def __init__(self, file: IO[bytes], then: Values, now: Values) -> None:
-        """Take two results of `place`. All copies have names of one length."""
-        self._file, self._has_moved = file, then["root"] != now["root"]
-        self._old, self._new = then["copy"].encode(), now["copy"].encode()
-
-    def readable(self) -> bool:
-        """Return true."""
-        return True
-
-    seekable = readable
-
-    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
-        """Go to a position, and return it."""
-        return self._file.seek(offset, whence)
-
-    def readinto(self, buffer: Any) -> int:
-        """Read one piece at most, with a margin for the names that cross its ends.
-
-        Raises:
-            Unusable: a path cannot be corrected.
-        """
-        position, size = self._file.tell(), min(len(buffer), PIECE_BYTES)
-        before = min(position, len(self._old))
-        self._file.seek(position - before)
-        content = self._file.read(before + size + len(self._old))
-        if self._has_moved and self._old in content:
-            raise Unusable("it holds paths, and the project has moved")
-        piece = memoryview(content.replace(self._old, self._new))[before : before + size]
-        buffer[: len(piece)] = piece
-        self._file.seek(position + len(piece))
-        return len(piece)

@@ -3,14 +3,16 @@
 import base64
 import io
 import json
+import pickle  # noqa: TID251
 import random
 import tracemalloc
+from pathlib import Path
 
 import numpy as np
 import pytest
 
 from quorumlab.sim_core.models.external.worker import program_lines
-from quorumlab.sim_core.models.external.worker.checkpoints import pickling, state_file
+from quorumlab.sim_core.models.external.worker.checkpoints import pickling, relocation, state_file
 from quorumlab.sim_core.models.external.worker.checkpoints.obstacles import Obstacle
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 from tests.support.own_models.pickles import dumps, loads
@@ -59,7 +61,7 @@ def test_saving_makes_no_copy_and_loading_makes_one(file, make):
         writer.finish()
         assert tracemalloc.get_traced_memory()[1] < 0.2 * 2**25
         with file.open("rb") as saved:
-            pickling.load(io.BufferedReader(state_file.Relocated(saved, THEN, NOW)))
+            pickling.load(io.BufferedReader(relocation.Relocated(saved, THEN, NOW)))
         assert tracemalloc.get_traced_memory()[1] < 1.2 * 2**25
     finally:
         tracemalloc.stop()
@@ -67,11 +69,11 @@ def test_saving_makes_no_copy_and_loading_makes_one(file, make):
 
 @pytest.mark.parametrize("size", [1, 4, 9, 50])
 def test_paths_are_corrected_across_pieces(size, monkeypatch):
-    monkeypatch.setattr(state_file, "PIECE_BYTES", size)
+    monkeypatch.setattr(relocation, "PIECE_BYTES", size)
     content = b"copy-aaaa/x," * 20
-    assert state_file.Relocated(io.BytesIO(content), THEN, NOW).read() == b"copy-bbbb/x," * 20
+    assert relocation.Relocated(io.BytesIO(content), THEN, NOW).read() == b"copy-bbbb/x," * 20
     with pytest.raises(Unusable, match="has moved"):
-        state_file.Relocated(io.BytesIO(content), THEN, NOW | {"root": "/q"}).read()
+        relocation.Relocated(io.BytesIO(content), THEN, NOW | {"root": "/q"}).read()
 
 
 def test_limit_counts_compressed_bytes(file, monkeypatch):
@@ -101,3 +103,31 @@ def test_checkpoint_of_a_program_is_read_with_any_escapes(file, size):
 def test_incomplete_checkpoint_is_an_error(file, end):
     with pytest.raises(Unusable, match="checkpoint"):
         program_lines.read_line(io.BytesIO(b'{"checkpoint": "' + b"A" * 400 + end))
+
+
+def on_another_host(value, parent):
+    then = {"copy": "copy-aaaa", "parent": "/t/n1", "root": "/t/n1/p"}
+    now = {"copy": "copy-bbbb", "parent": parent, "root": f"{parent}/p"}
+    pickling.dump(value, saved := io.BytesIO(), [])
+    saved.seek(0)
+    with relocation.relocated(saved, then, now) as file:
+        return pickling.load(file)
+
+
+@pytest.mark.parametrize("parent", ["/t/n2", "/s", "/scratch/é" + "x" * 300])
+def test_paths_lead_into_the_copy_on_another_host(parent):
+    def state(path):
+        return [path, Path(path), {path: f"see {path}".encode()}, [*range(70_000)], NOISE, path]
+
+    old, new = "/t/n1/copy-aaaa/p/m.py", f"{parent}/copy-bbbb/p/m.py"
+    maker = eval(compile("lambda: lambda: 7", old, "eval"))
+    array, maker, *rest = on_another_host([np.arange(9_000), maker, *state(old)], parent)
+    assert rest == state(new)
+    assert (maker()(), maker().__code__.co_filename) == (7, new)
+    assert list(array) == [*range(9_000)]
+
+
+def test_a_path_in_binary_data_is_refused_and_a_relative_one_is_kept():
+    with pytest.raises(Unusable, match="Keep relative paths"):
+        on_another_host(pickle.dumps("/t/n1/copy-aaaa/p/out"), "/longer")
+    assert pickle.loads(on_another_host(pickle.dumps("out"), "/longer")) == "out"
