@@ -22,13 +22,16 @@ from quorumlab.flows.environment import prepare_environment, worker_overrides, w
 from quorumlab.flows.flow_run import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import live_link, mlflow_links
+from quorumlab.flows.slurm.submit import submit, wait_for
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
 from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
-from quorumlab.tasks.history.generated_names import named_apart
+from quorumlab.tasks.history.generated_names import named_apart, with_name
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.artifacts import inline_figure, show_outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
@@ -37,7 +40,13 @@ from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 MAX_VERDICTS = 20
 
 
+def tell_flow(text: str) -> None:
+    """Add a line to the log of the flow run."""
+    get_run_logger().info("%s", text)
+
+
 @heartbeats()
+@waiting_for_other_hosts(tell_flow)
 def run_from_form(overrides: list[str]) -> str:
     """Run an experiment as a subflow, show its results on this flow run, and return its name.
 
@@ -63,13 +72,16 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
 
 def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
     """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
-    config = named_apart(config, points)
-    plan, _ = check_before_start(config, points)
+    with accepting_snapshot():
+        config = named_apart(config, points)
+        plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
+    is_job = config.executor.kind == "slurm"
+    config = run_in_job(config, points, plan) if is_job else config
     listener = _FormListener()
     token = LISTENER.set(listener)
     try:
-        call_flow(config, points)
+        call_flow(config, points, execute=not is_job)
     finally:
         LISTENER.reset(token)
         if listener.outcome is not None:
@@ -78,6 +90,14 @@ def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
                 links = mlflow_links(plan.name, config.workspace)
             _show_results(listener.outcome, links)
     return plan.name
+
+
+def run_in_job(config: ExperimentConfig, points: list[Point], plan: Plan) -> ExperimentConfig:
+    """Let SLURM run an experiment while this flow waits. Return the configuration for its report."""
+    with accepting_snapshot():
+        job = submit(config, points, plan)
+    wait_for(job, tell_flow)
+    return with_name(config, job.name)
 
 
 class OutcomeListener(ProgressListener):

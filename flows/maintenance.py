@@ -15,6 +15,7 @@ from quorumlab.flows.commands.replay import replay_run
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import cases_of_suite
+from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 
@@ -69,6 +70,8 @@ def canary() -> None:
 
     The first run with each model version records the expected results.
     """
+    if _is_left_to_a_job():
+        return
     name, folder = run_from_form(list(CANARY)), workspace_folder()
     with opened(folder) as (_, ledger):
         keys = [row.run_key for row in ledger.runs_of(name)]
@@ -103,4 +106,11 @@ def _has_experiments() -> bool:
     found = Workspace(workspace_folder()).has_ledger
     if not found:
         get_run_logger().info("nothing to do: no experiment has been run in this workspace yet")
-    return found
+    return found and not _is_left_to_a_job()
+
+
+def _is_left_to_a_job() -> bool:
+    is_taken = mark_of_other_host(workspace_folder()) is not None
+    if is_taken:
+        get_run_logger().info("skipped: another host is using the workspace")
+    return is_taken

@@ -9,13 +9,16 @@ from prefect.context import FlowRunContext
 from prefect.runtime import flow_run
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
+from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.flows.deployed import run_in_job, tell_flow
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.flow_run import PrefectOrchestrator, call_flow, run_as_flow, run_in_flow
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
 )
+from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
@@ -76,5 +79,15 @@ def experiment(
                 f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
             )
         refuse_untrusted(config, points)
+        if config.executor.sbatch:  # such options can write files and start programs
+            raise ConfigurationError(
+                "executor.sbatch: a form cannot set this. Put it into a study, or into QUORUMLAB_OVERRIDES "
+                "for the forms of models"
+            )
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
-    run_in_flow(named_apart(config, points), points, execute=execute)
+    with waiting_for_other_hosts(tell_flow):
+        config = named_apart(config, points)
+        if execute and config.executor.kind == "slurm":
+            config = run_in_job(config, points, check_before_start(config, points)[0])
+            execute = False
+        run_in_flow(config, points, execute=execute)

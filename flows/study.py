@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from functools import partial
 from typing import Any
 
 from prefect import flow, get_run_logger
 from prefect.artifacts import create_markdown_artifact
 
 from quorumlab.flows.config.overrides import quoted
-from quorumlab.flows.deployed import compose_for_worker, run_composed
+from quorumlab.flows.deployed import compose_for_worker, run_composed, tell_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
+from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import method_of
@@ -52,7 +52,7 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
     """
     alerts = Alerts(study, get_run_logger().warning)
     try:
-        with heartbeats():
+        with heartbeats(), waiting_for_other_hosts(tell_flow):
             night = _run_night(study, alerts, accept=accept)
     except Exception as error:
         issue = Issue(
@@ -89,7 +89,9 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     _announce(night, config)
     if night.status == Status.WORSE:
         alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
-    timed = with_speed(night, config, points, compose, partial(get_run_logger().info, "%s"))
+    if config.executor.kind == "slurm":  # a login host is no place for a benchmark
+        return night
+    timed = with_speed(night, config, points, compose, tell_flow)
     if timed != night:
         workspace = Workspace(config.workspace)
         now = read_night(workspace, night.name) or night  # it may have been accepted meanwhile

@@ -106,6 +106,10 @@ class WorkspaceError(UserError):
     """A workspace that cannot be used."""
 
 
+class WorkspaceInUse(WorkspaceError):
+    """Another host has the workspace's SQLite files open."""
+
+
 class ExperimentConflict(UserError):
     """A different experiment with this name already exists."""
 
@@ -278,13 +282,17 @@ class RayUnreachable(ServiceUnavailable):
 
 
 class RayNodeDiffers(ServiceUnavailable):
-    """A cluster node has different libraries or data files."""
+    """A cluster node has different libraries or data files, and there is no other."""
 
     message = (
         "node {node} of the Ray cluster differs from this machine: {reason}. Install "
         "the same libraries on every node, or name your model's in requirements=[...]. Put large data "
         "files at the same paths"
     )
+
+    def __init__(self, text: object = "", **fields: Any) -> None:
+        super().__init__(text, **fields)
+        self.reason = str(fields.get("reason", ""))
 
 
 class ServiceLost(QuorumlabError):

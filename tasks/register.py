@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from contextvars import ContextVar
 from functools import partial
 from itertools import count
 from typing import Any
@@ -29,6 +30,8 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
+AS_SUBMITTED: ContextVar[Mapping[str, Any]] = ContextVar("as_submitted")
+"""Sections that a job has adapted to its nodes. The ledger keeps the user's, for later commands."""
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -117,7 +120,7 @@ def write_plan(
         key=plan.key,
         revision=(existing.revision + has_grown) if existing else 1,
         state=State.RUNNING,
-        config=config.model_dump(mode="json"),
+        config={**config.model_dump(mode="json"), **AS_SUBMITTED.get({})},
         points=points,
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
         metrics=as_json(metrics_of(load_model(config.model), config)),

@@ -134,7 +134,8 @@ def run(
     def preview(values: Mapping[str, Any]) -> None:
         """Let Prefect's server load while the user's model does."""
         is_flow = values.get("orchestrator") == {"kind": "prefect"}
-        if values.get("program") and is_flow and not dry_run:
+        is_here = not dry_run and "executor=slurm" not in overrides
+        if values.get("program") and is_flow and is_here:
             load_server(Path(str(values.get("workspace"))))
 
     def compose() -> Any:
@@ -281,8 +282,11 @@ def status(
 ) -> None:
     """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
+    from quorumlab.flows.slurm.status import show_jobs
     from quorumlab.tasks.mlflow.messenger import end_left_runs
 
+    if show_jobs(workspace, experiment, Console(highlight=False)):
+        return
     if experiment is None:
         show_experiments(workspace, Console(highlight=False))
     else:

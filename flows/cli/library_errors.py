@@ -43,6 +43,10 @@ def describe(error: BaseException) -> str:
     package = type(error).__module__.partition(".")[0]
     problem, advice = LIBRARIES.get(package, unknown)
     reason = str(error).strip().partition("\n")[0]
+    if reason.endswith(":"):  # the facts follow
+        reason = " ".join(str(error).split())
+    if reason.startswith("Version mismatch"):
+        problem, advice = "Ray refuses this node", "Install the same Python and Ray on all nodes"
     if isinstance(error, OSError) and error.errno in SYSTEM:
         problem, advice = "the system refused", SYSTEM[error.errno]
     elif isinstance(error, ValidationError):

@@ -67,9 +67,11 @@ def dashboard(
 )
 def ray(context: typer.Context) -> None:
     """Run Ray's command line, without usage reports or cloud detection."""
-    from ray.scripts.scripts import cli
+    from quorumlab.tasks.execution.quiet_ray import quiet_ray, require_token
 
-    from quorumlab.tasks.execution.quiet_ray import quiet_ray
+    if file := require_token(is_head="--head" in context.args):
+        print(f"The cluster's token is now in {file}. Copy it to nodes that have another home.")
+    from ray.scripts.scripts import cli
 
     with quiet_ray():
         cli(context.args, prog_name="quorumlab ray")

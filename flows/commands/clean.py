@@ -22,6 +22,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
+from quorumlab.flows.slurm.jobs import versions_of_jobs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
@@ -209,10 +210,10 @@ def _unused_versions(ledger: Ledger) -> list[Path]:
 
 
 def versions_in_use(ledger: Ledger) -> set[str]:
-    """Return the versions of all experiments, also as they were before an extension."""
+    """Return the versions of all jobs and experiments, also as they were before an extension."""
     present = ledger.experiments()
     earlier = filter(None, (earlier_experiment(ledger, each.name) for each in present))
-    return frozen_in([*present, *earlier])
+    return frozen_in([*present, *earlier]) | versions_of_jobs(ledger.workspace)
 
 
 def frozen_in(experiments: Sequence[Experiment]) -> set[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -14,6 +15,7 @@ from rich.markup import escape
 
 from quorumlab.flows.commands.clean import Removal, database_removals, print_note, removals_table
 from quorumlab.flows.environment import prepare_environment
+from quorumlab.flows.slurm.jobs import active_jobs, jobs_of
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
@@ -54,12 +56,15 @@ def delete_named(
     Raises:
         UserError: there is no such experiment.
     """
+    for job in active_jobs(folder, name):
+        raise UserError(f"{name} has a SLURM job. Cancel it first: {job.cancel_command}")
     with opened(folder) as (workspace, ledger):
         place = workspace.experiment(name)
         if place.name != name or name in (".", ".."):
             raise UserError(f"{name!r} is not an experiment name; quorumlab status lists them")
         experiment = ledger.experiment(name)
-        if experiment is None and not place.is_dir():  # an interrupted deletion leaves the folder
+        # An interrupted deletion leaves the folder, and a cancelled job its own.
+        if experiment is None and not (place.is_dir() or jobs_of(folder, name)):
             find_experiment(ledger, name)
         console.print(removals_table(_parts(ledger, name, place), "to delete"))
         if is_at_work(ledger.engine, name):
@@ -120,6 +125,9 @@ def delete_parts(
     if experiment is not None:
         _delete_from_mlflow(workspace, ledger, experiment, console, is_for_good=is_for_good)
     ResultFolder(workspace.experiment(name)).remove()
+    for job in jobs_of(workspace.folder, name):
+        if not job.is_active():
+            shutil.rmtree(job.folder)
     checkpoints = CheckpointFolder(workspace.checkpoints)
     remove_garbage(ledger, checkpoints, name)
     remove = partial(remove_files, workspace.folder, note=partial(print_note, console))

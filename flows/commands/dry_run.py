@@ -15,11 +15,13 @@ from quorumlab.flows.estimates.sampling import try_points
 from quorumlab.flows.estimates.storage import measure_storage
 from quorumlab.flows.estimates.totals import Totals, estimate
 from quorumlab.flows.estimates.trial import Trial
+from quorumlab.flows.slurm.submit import command_for
 from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
@@ -34,6 +36,7 @@ from quorumlab.tasks.history.generated_names import named_apart
 DESCRIBED_POINTS = 4
 
 
+@accepting_snapshot()
 def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
     """Try a few runs and print estimates for the whole command. Nothing is written.
 
@@ -42,6 +45,9 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         RunFailed: a run failed.
     """
     config = named_apart(config, points)
+    job = command_for(config) if config.executor.kind == "slurm" else None
+    if job is not None:
+        config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
     plan, _ = check_before_start(config, points)
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
@@ -66,6 +72,10 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         ]
     for line in lines:
         console.print(f"{line.title:<12} {line!s}", soft_wrap=True, markup=False)
+    if job is not None:
+        console.out(
+            f"\nThese estimates are for this machine. The job would be:\n\n{job}", highlight=False
+        )
 
 
 def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:

@@ -10,7 +10,7 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.metric_overrides import quote_expressions
-from quorumlab.flows.config.overrides import refuse_hostile
+from quorumlab.flows.config.overrides import quote_options, refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
@@ -44,7 +44,9 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
             )
     refuse_hostile(overrides)
     with explained(overrides):
-        parsed = OverridesParser.create().parse_overrides(list(map(quote_expressions, overrides)))
+        parsed = OverridesParser.create().parse_overrides(
+            [quote_expressions(quote_options(word)) for word in overrides]
+        )
     if sweep := next((each for each in parsed if each.is_sweep_override()), None):
         raise ConfigurationError(f"{shown(sweep.input_line)}: resume takes one value for each key")
     return {each.key_or_group: each.value() for each in parsed}

@@ -30,6 +30,7 @@ from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import PREFECT, address_of, use_services
+from quorumlab.flows.slurm.jobs import active_jobs
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
@@ -92,6 +93,7 @@ def find_repairs(
     """
     experiments = ledger.experiments()
     states = {e.name: state_of(ledger, e) for e in experiments}
+    states |= {job.name: State.RUNNING for job in active_jobs(ledger.workspace)}
     repairs: list[Repair] = []
     scheduled: set[str] = set()
     for record in records:

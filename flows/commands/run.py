@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
@@ -25,12 +26,16 @@ from quorumlab.flows.experiment import expect_finished, report_experiment, run_e
 from quorumlab.flows.failed_extension import ExtensionFailed, take_back
 from quorumlab.flows.lost_tables import runs_without_tables
 from quorumlab.flows.services.prefect_server import begin_server, use_server
+from quorumlab.flows.slurm.jobs import Job, jobs_of
+from quorumlab.flows.slurm.status import show_job
+from quorumlab.flows.slurm.submit import is_for_slurm, submit, wait_for
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.questions import agrees
 from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
+from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
@@ -38,6 +43,7 @@ from quorumlab.sim_core.folders.workspace import (
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
@@ -82,7 +88,7 @@ def launch_experiment(
         name = config.experiment.name or plan_experiment(config, points).name
         expect_finished(show_report(name, config, console))
         return
-    _, failure = launch_study(config, points, console, may_ask=may_ask)
+    _, failure = launch_study(config, points, console, may_ask=may_ask, waits=False)
     if failure is not None:
         raise failure
 
@@ -94,32 +100,57 @@ def launch_study(
     *,
     may_ask: bool = False,
     terminal: Terminal | None = None,
+    waits: bool = True,
 ) -> tuple[str, RunFailed | None]:
     """Run a study of any kind. Return the name that its results have, and the error if runs failed.
 
     If it `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
+    Unless it `waits`, it returns as soon as SLURM has taken a job.
 
     Raises:
         UserError: before anything is started or written.
     """
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
-        model = load_model(config.model)
-        config = named_apart(ProjectVersions.of(model).continued(config, points), points)
-        try:
-            plan, is_complete = check_before_start(config, points)
-        except ExperimentConflict as error:
-            if not (may_ask and agrees(error.problem, KEEP_OLD)):
-                raise
-            config = keeping_old(config)
-            plan, is_complete = check_before_start(config, points)
+        with accepting_snapshot() if is_for_slurm(config) else nullcontext():
+            config, plan, is_complete = _checked(config, points, may_ask=may_ask)
+            job = submit(config, points, plan) if is_for_slurm(config) else None
         is_first = not any(open_workspace(config.workspace).experiment(plan.name).parent.glob("*"))
         terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
+        if job is not None:
+            return _follow(job, terminal, waits=waits)
         try:
             _run(config, points, plan, terminal, is_complete=is_complete)
         except RunFailed as error:
             return error.name if isinstance(error, ExtensionFailed) else plan.name, error
     return plan.name, None
+
+
+def _checked(
+    config: ExperimentConfig, points: Sequence[Point], *, may_ask: bool
+) -> tuple[ExperimentConfig, Plan, bool]:
+    config = named_apart(
+        ProjectVersions.of(load_model(config.model)).continued(config, points), points
+    )
+    try:
+        return config, *check_before_start(config, points)
+    except ExperimentConflict as error:
+        if not (may_ask and agrees(error.problem, KEEP_OLD)):
+            raise
+    config = keeping_old(config)
+    return config, *check_before_start(config, points)
+
+
+def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFailed | None]:
+    if not waits:
+        show_job(job, terminal.console, is_new=True)
+        return job.name, None
+    with terminal.display, waiting_for_other_hosts(terminal.stage):
+        wait_for(job, terminal.stage)
+        outcome = report_experiment(
+            job.name, stored_config(job.workspace, job.name), listener=terminal
+        )
+    return job.name, None if outcome.state == State.FINISHED else RunFailed(job.progress.error)
 
 
 def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
@@ -178,7 +209,11 @@ def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
         RunFailed: a run failed or is invalid.
     """
     name, failure = launch_study(
-        config, [], Console(stderr=bool(document), highlight=False), may_ask=True
+        config,
+        [],
+        Console(stderr=bool(document), highlight=False),
+        may_ask=True,
+        waits=bool(document),
     )
     folder = Workspace(config.workspace.expanduser().absolute()).experiment(name)
     if document and (folder / document).is_file():
@@ -205,6 +240,8 @@ def resume_experiment(
         RunFailed: a run failed or is invalid.
     """
     keys, terminal = read_keys(overrides), Terminal(console or Console(highlight=False))
+    if _resumes_a_job(workspace, name, keys, terminal.console):
+        return
     with opened(workspace) as (_, ledger):
         if sizes := take_back(ledger, name, keys):
             terminal.note(f"{name} goes back to what it was before its unfinished extension")
@@ -229,6 +266,26 @@ def resume_experiment(
         # A name made from the settings stays with them, so that their command can be repeated.
         config = with_name(config, None)
     launch_experiment(config, method_of(config).given_points(points), console=console)
+
+
+def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
+    """Deal with an experiment that SLURM still has, or that its job has never entered in the ledger."""
+    if (job := next(iter(jobs_of(workspace, name)), None)) is None or job.progress.has_results:
+        return False
+    if job.is_active():
+        show_job(job, console, is_new=True)
+        if keys:
+            raise ExperimentConflict(f"{name} has a job. Wait for it or cancel it, then resume")
+        return True
+    if job.progress.name:
+        return False
+    if Workspace(job.workspace).has_ledger:
+        with accepting_snapshot(), opened(workspace) as (_, ledger):
+            stored = ledger.experiment(name)
+        if stored is not None and stored.updated_at > job.folder.stat().st_mtime:
+            return False
+    launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
+    return True
 
 
 def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) -> bool:

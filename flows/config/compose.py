@@ -32,6 +32,7 @@ from quorumlab.flows.config.variables import check_variables
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
@@ -46,6 +47,7 @@ class IsOptimisation(ConfigurationError):
     """The configuration is one for `compose_optimisation`."""
 
 
+@accepting_snapshot()
 def compose_experiment(
     overrides: Sequence[str],
     *,
@@ -203,6 +205,7 @@ def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
         print(f"quorumlab: warning: {text}", file=sys.stderr)
 
 
+@accepting_snapshot()
 def compose_optimisation(
     overrides: Sequence[str], *, config_name: str = "config", given: Sequence[Given] = ()
 ) -> ExperimentConfig:

@@ -19,6 +19,7 @@ from typing import Any
 from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.search_path import files_of
+from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
@@ -66,6 +67,8 @@ def check_overrides(
         raise ConfigurationError(
             f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
+    if LAUNCHER in overrides:
+        raise ConfigurationError(instead_of_submitit(overrides), key=LAUNCHER)
     others: list[str] = []
     field: dict[str, Path] = {}
     named = os.environ.get("QUORUMLAB_WORKSPACE")
@@ -88,7 +91,18 @@ def check_overrides(
         f"{name[1]}'{name[2]}'" if (name := NUMERIC_NAME.fullmatch(word)) else word
         for word in others
     ]
-    return [quote_expressions(quote_paths(override)) for override in others], field
+    return [quote_expressions(quote_paths(quote_options(override))) for override in others], field
+
+
+def quote_options(override: str) -> str:
+    """Let the options of `sbatch` be written as for that command.
+
+    >>> print(quote_options("executor.sbatch=--nodelist=a,b -c 4"))
+    executor.sbatch='--nodelist=a,b -c 4'
+    """
+    key, _, value = override.partition("=")
+    is_bare = key.lstrip("+") == "executor.sbatch" and value.lstrip().startswith("-")
+    return f"{key}={quoted(value)}" if is_bare else override
 
 
 def quote_paths(override: str) -> str:
@@ -229,8 +243,8 @@ def not_data(text: str) -> str | None:
 def hydra_advice(key: str) -> str:
     """Return what takes the place of one of Hydra's own settings."""
     advice = {
-        "launcher": "runs are parallel without a launcher: use executor.num_cpus=N on this machine, and "
-        "executor=ray_cluster on several or under SLURM",
+        "launcher": "runs are parallel without a launcher: use executor.num_cpus=N on this machine, "
+        "executor=ray_cluster on several, and executor=slurm executor.sbatch='OPTIONS' under SLURM",
         "sweeper": "instead of a sweeper, use quorumlab optimise to search, or design=sobol to sample",
         "run": "use workspace=FOLDER and experiment.name=NAME to say where results go",
         "searchpath": "use --config-dir FOLDER",

@@ -44,6 +44,7 @@ from quorumlab.flows.services.processes import (
 )
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.folders.host_lock import locked_for_this_host
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.execution.shared_ray import (
@@ -86,7 +87,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
         )
     workspace = open_workspace(folder)
     prepare_environment(workspace.folder)
-    with _alone(workspace):
+    with _alone(workspace), locked_for_this_host(workspace.folder):
         found = read_services(workspace.folder)
         running = {service.name: service for service in found if service.process is not None}
         if PREFECT not in running:  # the worker is connected to the old server

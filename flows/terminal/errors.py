@@ -18,7 +18,7 @@ def show_error(text: str) -> None:
     if sys.stderr.isatty():
         width = shutil.get_terminal_size().columns
         text = "\n".join(part for line in text.split("\n") for part in wrapped(line, width))
-    print(text, file=sys.stderr)
+    print(text, file=sys.stderr, flush=True)
 
 
 def wrapped(line: str, width: int) -> Iterator[str]:

@@ -185,9 +185,11 @@ class Terminal(ProgressListener):
             is_shown = self.is_live or self._has_one_bar  # by bars, or by rounds
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
-                ended = f"{self._n_ended} of {self._n_runs} runs"
-                ended += f", {self._n_failed} failed" * bool(self._n_failed)
-                self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {ended}[/]")
+                self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
+
+    def _runs_ended(self) -> str:
+        failed = f", {self._n_failed} failed" * bool(self._n_failed)
+        return f"{self._n_ended} of {self._n_runs} runs{failed}"
 
     def ended(self, run_key: str, error: str | None) -> None:
         """Count a run, and show why it failed unless another one has failed alike."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import os
-import sys
 import time
 from collections.abc import Callable
 from functools import partial
@@ -15,12 +14,19 @@ from rich.console import Console
 
 from quorumlab.flows.commands.run import keeping_old, launch_study
 from quorumlab.flows.config.search_path import in_project, noting_files
+from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.watch.inputs import SOURCES, Inputs, plugin_files
 from quorumlab.flows.watch.made import MadeExperiments
 from quorumlab.flows.watch.saves import COST, Saves
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed, UserError
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+    Interrupted,
+    QuorumlabError,
+    RunFailed,
+    UserError,
+)
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.models.external.model import External, ExternalSettings
@@ -168,6 +174,8 @@ class Watch:
         last, self._last = self._last, None
         with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
             config, points = self._compose()
+        if config.executor.kind == "slurm":
+            raise ConfigurationError("--watch would submit a job for each save. Add executor=auto")
         self._inputs.read_settings(config, points)
         self._saves.watch(self._inputs.places)
         shown.expect_no_save()
@@ -188,7 +196,7 @@ class Watch:
     def _wait_out(self, error: QuorumlabError) -> None:
         """Show an error, and watch the whole project, since any file may mend it."""
         label = "failed" if isinstance(error, RunFailed) else "error"
-        print(f"quorumlab: {label}: {error}", file=sys.stderr, flush=True)
+        show_error(f"quorumlab: {label}: {error}")
         known = self._saves.saved(self._inputs.is_output)
         beside_code = {path.parent for path in self._inputs.of_settings if path.suffix == ".py"}
         self._saves.watch({project_folder(), *beside_code, *self._inputs.places})

@@ -235,7 +235,7 @@ class TrackingConfig(Frozen):
 class ExecutorConfig(Frozen):
     """Where runs are executed; never changes a result."""
 
-    kind: Literal["auto", "inline", "processes", "ray_local", "ray_cluster"] = "auto"
+    kind: Literal["auto", "inline", "processes", "ray_local", "ray_cluster", "slurm"] = "auto"
     address: str = Field("auto", pattern=r"^(auto|[A-Za-z0-9.\[\]:-]{1,253}:[0-9]{1,5})$")
     """HOST:PORT of the Ray head node. `auto` uses `RAY_ADDRESS` or the cluster joined with `ray start`."""
     min_nodes: int | None = Field(None, ge=1, le=10_000_000)
@@ -256,6 +256,8 @@ class ExecutorConfig(Frozen):
     wait_seconds: float | None = Field(None, ge=0)
     """Time to wait while no node of a cluster is large enough for a run. Defaults to 1,800 if the
     cluster has an autoscaler, has no CPUs yet or has lost its nodes, otherwise to 0."""
+    sbatch: str = ""
+    """Options of SLURM's `sbatch`, such as `--nodes=2 --time=4:00:00` (`executor=slurm` only)."""
 
     @field_validator("address", mode="before")
     @classmethod

@@ -11,6 +11,7 @@ import time
 import weakref
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +31,9 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.row_checks import read_json
+from quorumlab.sim_core.ledger.snapshot import snapshot_to_read
 from quorumlab.sim_core.ledger.sqlite_files import (
+    OnOneHost,
     connect_read_only,
     copy_database,
     is_read_only,
@@ -117,6 +120,8 @@ def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
             f"ledger {path} needs SQLite {MIN_SQLITE[0]}.{MIN_SQLITE[1]} or newer, but this Python "
             f"has {sqlite3.sqlite_version}. Use a Python from uv or conda, or set ledger=postgresql"
         )
+    if (snapshot := snapshot_to_read(path)) is not None:
+        return _sqlite_engine(path, settings, read_from=snapshot)
     reader = _sqlite_engine(path, settings, read_from=path)
     found = _schema(reader, str(path)) if path.exists() else None
     needs_upgrade = found != HEAD and not as_it_is
@@ -193,7 +198,8 @@ def _sqlite_engine(
     path: Path, settings: SqliteLedger, *, as_it_is: bool = False, read_from: Path | None = None
 ) -> Engine:
     """Return an engine on a file. With `read_from`, it reads that file instead and cannot write."""
-    connections: dict[str, Any] = {"connect_args": {"timeout": settings.lock_timeout_seconds}}
+    options = {"timeout": settings.lock_timeout_seconds, "factory": partial(OnOneHost, path.parent)}
+    connections: dict[str, Any] = {"connect_args": options}
     if read_from is not None:
         connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(

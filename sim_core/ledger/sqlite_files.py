@@ -8,9 +8,24 @@ import sqlite3
 import time
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlencode
 
+from quorumlab.sim_core.folders.host_lock import lock_for_this_host
 from quorumlab.sim_core.machine.fault_points import fault_point
+
+
+class OnOneHost(sqlite3.Connection):
+    """A connection that keeps other hosts out of its folder until it is closed."""
+
+    def __init__(self, folder: Path, *arguments: Any, **options: Any) -> None:
+        self._lock = lock_for_this_host(folder)
+        super().__init__(*arguments, **options)
+
+    def close(self) -> None:
+        """Close the file first, so that the next host finds all of it."""
+        super().close()
+        self._lock = None
 
 
 def is_read_only(path: Path) -> bool:
@@ -28,7 +43,7 @@ def read_only_options(path: Path) -> dict[str, str]:
 def connect_read_only(path: Path) -> sqlite3.Connection:
     """Return a connection that cannot write. Use it for one transaction only."""
     address = f"{path.absolute().as_uri()}?{urlencode(read_only_options(path))}"
-    return sqlite3.connect(address, uri=True, check_same_thread=False)
+    return OnOneHost(path.parent, address, uri=True, check_same_thread=False)
 
 
 def use_write_ahead_log(connection: sqlite3.Connection, timeout_seconds: float) -> None:

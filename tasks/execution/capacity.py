@@ -29,6 +29,8 @@ def refuse_what_does_not_fit(
     Raises:
         ConfigurationError: they do not fit.
     """
+    if executor.kind == "slurm":  # the job checks its own node
+        return
     sizes = [(Sizing.of(load_model(config.model)).size(config), config) for config in configs]
     sizes.sort(key=lambda found: -found[0])
     n_at_once = min(n_runs, n_workers(executor))

@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from pathlib import Path
 
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.errors import ExecutorStartError
+from quorumlab.sim_core.errors import ConfigurationError, ExecutorStartError
 from quorumlab.sim_core.machine.operating_system import usable_memory_mb, usable_processors
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.tasks.execution.executor import Executor
@@ -43,6 +43,8 @@ def open_executor(
         UserError: the token of the cluster is missing.
         ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
     """
+    if config.kind == "slurm":
+        raise ConfigurationError("executor=slurm is for whole experiments. Here, use executor=auto")
     shared = _shared_ray(config, workspace)
     config = preferring_ray(config) if shared else config
     chosen = worth_starting(config, _min_nodes(config) if size is None else size)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import os
+import secrets
 import site
 import tempfile
 from collections.abc import Iterator
@@ -94,6 +95,25 @@ def messages_to(log: logging.Logger) -> Iterator[None]:
 def token_file() -> Path:
     """Return the file in which Ray looks for its token."""
     return Path(os.environ.get("RAY_AUTH_TOKEN_PATH") or "~/.ray/auth_token").expanduser()
+
+
+def require_token(*, is_head: bool) -> Path | None:
+    """Make Ray's command line use a token, unless the user has turned that off. Call it before the import.
+
+    Return the token's file if it was made now, for a head.
+    """
+    if os.environ.get("RAY_AUTH_MODE", "token").lower() != "token":
+        return None
+    file = token_file()
+    has_token = bool(os.environ.get("RAY_AUTH_TOKEN")) or file.is_file()
+    if has_token or is_head:
+        os.environ["RAY_AUTH_MODE"] = "token"
+    if has_token or not is_head:
+        return None
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.touch(0o600)
+    file.write_text(secrets.token_hex(32))
+    return file
 
 
 def _api_server_environment() -> dict[str, str]:

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.errors import Interrupted, RayNodeDiffers, ServiceLost, WorkerDied
+from quorumlab.sim_core.errors import Interrupted, ServiceLost, WorkerDied
 from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
@@ -28,9 +28,10 @@ from quorumlab.tasks.execution.quiet_ray import messages_to
 from quorumlab.tasks.execution.ray_calls import RayCalls
 from quorumlab.tasks.execution.ray_capacity import Capacity, sizes_of
 from quorumlab.tasks.execution.ray_link import RayLink
+from quorumlab.tasks.execution.ray_nodes import UsableNodes
 from quorumlab.tasks.execution.ray_relay import relayed
 from quorumlab.tasks.execution.ray_start import link_to_cluster, start_local
-from quorumlab.tasks.execution.ray_worker import LacksLibraries, program, simulate_on_node
+from quorumlab.tasks.execution.ray_worker import UnfitNode, program, simulate_on_node
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
@@ -96,6 +97,7 @@ class RayExecutor(WatchedExecutor):
     ) -> None:
         """Without `is_local`, workers check that they would simulate what was planned."""
         self._ray = link or RayCalls()
+        self._nodes = UsableNodes(self._ray.nodes, config.address, LOG.info if is_local else warn)
         self._config, self._log = config, log
         self._is_local, self._is_closed = is_local, False
         needs = needs or Needs()
@@ -113,7 +115,7 @@ class RayExecutor(WatchedExecutor):
         """One batch more than Ray has room for, so that no worker waits for the driver."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
-        n_runs = self._capacity(self._needs).runs_at_once(self._ray.nodes())
+        n_runs = self._capacity(self._needs).runs_at_once(self._nodes())
         if self._config.num_cpus:
             n_runs = min(n_runs, self._config.num_cpus // self._needs.cpus)
         return max(1, n_runs) + 1
@@ -132,7 +134,7 @@ class RayExecutor(WatchedExecutor):
 
     def node_sizes(self) -> list[tuple[float, float]]:
         """Return CPUs and MiB of each living node."""
-        return sizes_of(self._ray.nodes())
+        return sizes_of(self._nodes())
 
     def _capacity(self, needs: Needs) -> Capacity:
         new = Capacity(needs, self._config.wait_seconds, self._warn)
@@ -173,19 +175,19 @@ class RayExecutor(WatchedExecutor):
             yield from self._execute(reachable, placed)
 
     def _execute(self, jobs: Sequence[Job], placed: Callable[[WorkerId], None]) -> Iterator[Item]:
-        installs = self._installs
-        lacking = yield from self._attempt(jobs, placed, installs=installs)
-        if lacking and self._needs.requirements and not installs:
-            if not self._installs:
+        while True:
+            installs = self._installs
+            if (unfit := (yield from self._attempt(jobs, placed, installs=installs))) is None:
+                return
+            if installs or not (unfit.lacks_libraries and self._needs.requirements):
+                self._nodes.refuse(unfit.node, unfit.reason)
+            elif not self._installs:
                 self._installs = True
-                self._warn(f"node {lacking.node} lacks libraries, so Ray installs the requirements")
-            lacking = yield from self._attempt(jobs, placed, installs=True)
-        if lacking:
-            raise RayNodeDiffers(node=lacking.node, reason=lacking.reason)
+                self._warn(f"node {unfit.node} lacks libraries, so Ray installs the requirements")
 
     def _attempt(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None], *, installs: bool
-    ) -> Generator[Item, None, LacksLibraries | None]:
+    ) -> Generator[Item, None, UnfitNode | None]:
         planned_by = None if self._is_local else program(jobs[0][0].config)
         needs = self._needs.of_point(jobs[0][0].config)
         work = partial(
@@ -199,9 +201,9 @@ class RayExecutor(WatchedExecutor):
         options = self._last_resources = _resources(needs)
         if installs:
             options = options | {"runtime_env": {"pip": list(self._needs.requirements)}}
-        with closing(self._answers(work, options)) as answers:
+        with closing(self._answers(work, options | self._nodes.options())) as answers:
             worker = next(answers)
-            if isinstance(worker, LacksLibraries):
+            if isinstance(worker, UnfitNode):
                 return worker
             self._seen.add(worker)
             placed(worker)
@@ -226,7 +228,7 @@ class RayExecutor(WatchedExecutor):
                         capacity.note_room()
                         yield pickle.loads(answer)  # noqa: S301  # nosec B301
                     elif not has_room:
-                        capacity.check(self._ray.nodes())
+                        capacity.check(self._nodes())
         except (Interrupted, ServiceLost, WorkerDied) as error:
             if self._is_closed:
                 raise Interrupted(CLOSED) from error
@@ -246,7 +248,8 @@ class RayExecutor(WatchedExecutor):
             return
         if names := self._needs.other_inputs(settings, item.details):
             reason = f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"
-            raise RayNodeDiffers(node=worker.node, reason=reason)
+            self._nodes.refuse(worker.node, reason)
+            raise WorkerDied(reason=f"its node {worker.node} is refused")
 
     def close(self) -> None:
         """Cancel all jobs and end the workers that execute them."""

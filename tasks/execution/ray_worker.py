@@ -35,11 +35,12 @@ PACKED = "quorumlab_model_files"
 """Name of the folder that travels with `Needs.pack`, among the modules of the runtime environment."""
 
 
-class LacksLibraries(NamedTuple):
+class UnfitNode(NamedTuple):
     """A node's only answer if it cannot load the model as the driver has it."""
 
     node: str
     reason: str
+    lacks_libraries: bool = False
 
 
 class RayObject:
@@ -64,14 +65,11 @@ def simulate_on_node(
     *,
     is_installed: bool = False,
     variables: Mapping[str, str] | None = None,
-) -> Iterator[WorkerId | LacksLibraries | list[Item]]:
+) -> Iterator[WorkerId | UnfitNode | list[Item]]:
     """Yield this worker's id, then lists of segments. Each object costs Ray milliseconds.
 
     Further partitions of a network live in actors that end with the run. `planned_by` has the driver's
     versions, or is None for a local Ray instance. With `is_installed`, Ray has installed the requirements.
-
-    Raises:
-        ServiceUnavailable: this node would simulate something else than what was planned.
     """
     sys.path.sort(key=str(Path.cwd()).__eq__)  # not first, where any file could hide a library
     os.environ.update(variables or {})  # a Ray worker serves only one command
@@ -81,13 +79,12 @@ def simulate_on_node(
 
         node = ray.get_runtime_context().get_node_id()[:8]
         me = WorkerId(f"{me.node}/{node}", me.pid)
-        expect_the_same(jobs, planned_by, me)
         try:
+            expect_the_same(jobs, planned_by, me)
             jobs = _for_this_node(jobs, is_installed=is_installed)
-        except UserError as error:
-            raise RayNodeDiffers(node=me.node, reason=error) from error
-        except ModelFailed as error:
-            yield LacksLibraries(me.node, str(error))
+        except (RayNodeDiffers, UserError, ModelFailed) as error:
+            reason = error.reason if isinstance(error, RayNodeDiffers) else str(error)
+            yield UnfitNode(me.node, reason, isinstance(error, ModelFailed))
             return
     yield me
     with open_log(log, is_worker=True):

@@ -13,6 +13,7 @@ from urllib.parse import unquote
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
+from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database
 
@@ -37,6 +38,8 @@ def provide_database(workspace: Path) -> None:
     Raises:
         ServiceUnavailable: a newer MLflow wrote it, or it cannot be upgraded.
     """
+    if mark_of_other_host(workspace):
+        raise ServiceUnavailable(f"another host is using the SQLite files in {workspace}")
     path = workspace.absolute() / DATABASE
     if not path.exists():
         _create(path)

@@ -1,55 +1,164 @@
-"""quorumlab.sbatch under a real SLURM."""
+"""Jobs of a real SLURM, with time limits and faults."""
 
-import random
+import json
+import re
+from itertools import pairwise
 
 import pytest
 
-from tests.support.commands.program import Program
+import quorumlab
 from tests.support.docs.pages import ROOT
-from tests.support.services.slurm import slurm, wait_until
+from tests.support.hosts.herd import Herd
+from tests.support.hosts.network import wait_until
+from tests.support.hosts.slurm import NODES, QUICK, slurm
 
-MODEL = """
-import os, random, time
+__all__ = ["slurm"]
+pytestmark = pytest.mark.timeout(1800)
+FUNCTION = """
+import time
 
-class Walk:
-    def __init__(self, seed=0):
-        self.random, self.x = random.Random(seed), 0.0
-
-    def step(self):
-        time.sleep(0 if "SLURM_RESTART_COUNT" in os.environ else 1)
-        self.x += self.random.random()
-        return {"x": self.x}
+def simulate(x=0.0, seconds=0, seed=0):
+    time.sleep(seconds)
+    return {"y": (x - 1) ** 2}
 """
-STEPS = 500
-RUN = f"--model model.py:Walk simulation.steps={STEPS} checkpoint.every=10 experiment.replicates=4"
-QUICK = "orchestrator=none tracking=off output.plots=false validation=off"
+MODEL = f"--model model.py:simulate {QUICK}"
+ENDLESS = f"{MODEL} parameters.seconds=3000 experiment.replicates=1"
 
 
-@pytest.mark.timeout(1200)
-def test_job_resumes_after_its_time_limit(tmp_path, tmp_path_factory):
-    project, script = Program(tmp_path), ROOT / "deployments/ray/quorumlab.sbatch"
-    (tmp_path / "model.py").write_text(MODEL)
-    with slurm(tmp_path_factory.mktemp("slurm")) as shell:
-        shell(
-            f"sbatch --nodes=2 --cpus-per-task=1 --mem=2G --time=60 {script} walk {RUN} {QUICK}",
-            tmp_path,
+@pytest.fixture(autouse=True)
+def _model(slurm):
+    (slurm.project / "model.py").write_text(FUNCTION)
+
+
+def test_sweep_survives_a_cut_link_two_time_limits_and_a_killed_node(slurm):
+    def advance(host):
+        n_steps = len(herd.steps(host))
+        slurm.wait(job, lambda: len(herd.steps(host)) > n_steps + 30)
+
+    def says(text, times=1):
+        slurm.wait(job, lambda: slurm.output(job).count(text) >= times)
+
+    herd = Herd(slurm, 2000)
+    study = f"-m {herd.arguments} parameters.need=1,2 experiment.replicates=1 experiment.name=herd"
+    job = slurm.submit(f"run {study} executor=slurm executor.sbatch='--nodes=2 --time=60'")
+    advance("node2")
+    slurm.cut_link("node2")
+    says("node2 has left")
+    slurm.restore_link("node2")
+    advance("node2")
+    slurm.warn_of_the_limit(job)
+    says("queues itself again")
+    advance("node2")
+    slurm.kill("node2")
+    slurm.set_node("node2", "DOWN")
+    says("node2 has left", 2)
+    advance("n1")
+    minutes = int(slurm.facts(job)["RunTime"].split(":")[1]) + 2
+    slurm.login(f"scontrol update JobId={job} TimeLimit={minutes}")
+    says("queues itself again", 2)
+    slurm.login(f"scontrol update JobId={job} TimeLimit=60", user=0)
+    herd.hurry()
+    slurm.expect_end(job)
+    for file in herd.expect_as_by_hand("herd"):
+        repeated = [last - first + 1 for last, first in pairwise(herd.steps(file)) if first <= last]
+        print(file, repeated)
+        assert max(repeated) <= 10 + 3, "an interval, and the steps that check a checkpoint"
+    assert not any(map(slurm.processes_of_the_user, ["n1", "node3"]))
+
+
+def test_studies_queue_behind_a_job_and_get_the_workspace_when_it_is_killed(slurm):
+    first = slurm.submit(command := f"run {ENDLESS} executor=slurm experiment.name=long")
+    slurm.wait(first, lambda: "simulating" in slurm.output(first))
+    assert slurm.submit(command) == first
+    assert "in use on n1" in slurm.login(f"quorumlab run {MODEL}", code=2)
+    refusal = slurm.login(f"quorumlab run {MODEL} executor=slurm executor.sbatch=-pnone", code=2)
+    assert "Invalid partition" in refusal
+    (slurm.project / "seen.csv").write_text("y,sd\n4,0.5\n")
+    factors = "factors='{parameters.x: {low: 1, high: 5}}'"
+    studies = {
+        "best": f"optimise optimise.{factors} optimise.metric=y:higher optimise.trials=8",
+        "fit": f"calibrate calibrate.{factors} calibrate.data=seen.csv calibrate.runs=200",
+    }
+    jobs = [
+        slurm.submit(f"{study} {MODEL} experiment.name={name} executor=slurm executor.sbatch=-xn1")
+        for name, study in studies.items()
+    ]
+    assert "is pending (Dependency)" in slurm.login("quorumlab status fit")
+    (slurm.project / "seen.csv").unlink()
+    slurm.run("n1", "pkill -KILL --oldest --full 'cli[.]main job'")
+    for job in jobs:
+        slurm.expect_end(job)
+    best, fit = (quorumlab.load(name, workspace=slurm.project / "workspace") for name in studies)
+    assert len(best.trials) == 8
+    assert fit.posterior["parameters.x"].median() == pytest.approx(3, abs=0.3)
+    assert "to continue: quorumlab resume long" in slurm.login("quorumlab status")
+    assert not any(map(slurm.processes_of_the_user, NODES))
+
+
+def test_cancelled_job_is_resumed_and_extended(slurm):
+    job = slurm.submit(f"run {MODEL} experiment.name=a executor=slurm executor.sbatch=--hold")
+    slurm.login(re.search(r"scancel \d+", slurm.login("quorumlab clean a --yes", code=2))[0])
+    slurm.expect_end(job, "CANCELLED")
+    slurm.expect_end(slurm.submit("resume a executor.sbatch=-c2"))
+    slurm.expect_end(job := slurm.submit("resume a experiment.replicates=7"))
+    assert "7 of 7 runs finished" in slurm.output(job)
+    assert "8 of 8" in slurm.login("quorumlab resume a experiment.replicates=8 executor=auto")
+
+
+def test_script_of_earlier_releases_goes_on_only_while_it_stores_something(slurm):
+    words = f"both -m {MODEL} parameters.seconds=0,3000 experiment.replicates=1"
+    job = slurm.login(
+        f"sbatch --parsable -c2 {ROOT}/deployments/ray/quorumlab.sbatch {words}"
+    ).strip()
+    slurm.wait(job, lambda: "50 % of the steps" in slurm.output(job))
+    (slurm.project / "model.py").write_text("an edit")
+    slurm.warn_of_the_limit(job)
+    slurm.wait(job, lambda: slurm.output(job).count("simulating") == 2)
+    slurm.warn_of_the_limit(job)
+    slurm.expect_end(job, "FAILED")
+    assert "needs more time, or checkpoints" in slurm.login("quorumlab status both")
+    assert not any(map(slurm.processes_of_the_user, NODES))
+
+
+def test_failed_start_of_ray_is_tried_again_and_its_logs_are_kept(slurm):
+    fault = (
+        "import os, sys\nif '--head' in sys.orig_argv: print('no head', flush=True); os._exit(1)"
+    )
+    (slurm.folder / "sitecustomize.py").write_text(fault)
+    slurm.environment["PYTHONPATH"] = str(slurm.folder)
+    job = slurm.submit(f"run {MODEL} experiment.name=a executor=slurm executor.sbatch=--ntasks=8")
+    slurm.expect_end(job, "FAILED")
+    assert slurm.output(job).count("Ray has failed to start on n1") == 3
+    assert [file.read_text() for file in slurm.project.rglob("n1.log")] == ["no head\n"]
+    slurm.expect_end(slurm.submit("resume a executor.sbatch=--nodes=1"))
+
+
+def test_flow_waits_for_its_job_and_cancels_it(slurm):
+    def start(job, parameters):
+        printed = slurm.login(
+            f"prefect deployment run model/simulate --params '{json.dumps(parameters)}'"
         )
+        wait_until(lambda: "simulating" in slurm.output(job))
+        return re.search(r"UUID: (\S+)", printed)[1]
 
-        def has_ended():
-            return not shell("squeue --noheader").strip()
-
-        wait_until(
-            lambda: has_ended() or len(project.query("SELECT id FROM run WHERE steps > 0")) > 1
-        )
-        assert not has_ended(), (tmp_path / "slurm-1.out").read_text()
-        (tmp_path / "model.py").write_text("an edit while the job waits")
-        minutes = int(shell("squeue --noheader --format %M").partition(":")[0]) + 3
-        shell(f"scontrol update JobId=1 TimeLimit={minutes}")
-        wait_until(has_ended, 600)
-        job = shell("scontrol show job 1").split()
-    assert {"JobState=COMPLETED", "Restarts=1"} <= set(job), (tmp_path / "slurm-1.out").read_text()
-    runs = project.summary()["runs"]
-    assert sum(bool(run["resumed_from_step"]) for run in runs) >= 2
-    for run in runs:
-        numbers = random.Random(run["details"]["seed"])
-        assert run["metrics"]["x"] == pytest.approx(sum(numbers.random() for _ in range(STEPS)))
+    slurm.login("quorumlab init --model model.py:simulate")
+    slurm.login(
+        "QUORUMLAB_OVERRIDES='executor=slurm executor.sbatch=-c2 output.plots=false' quorumlab up"
+    )
+    slurm.environment |= {
+        "PREFECT_API_URL": "http://127.0.0.1:4200/api",
+        "PREFECT_API_AUTH_STRING": (slurm.project / "workspace/prefect.password")
+        .read_text()
+        .strip(),
+        "DO_NOT_TRACK": "true",
+    }
+    flow = start(1, {"x": [1.0, 2.0, 3.0], "name": "form"})
+    assert "successfully" in slurm.login(f"prefect flow-run watch {flow}")
+    log = slurm.login(f"prefect flow-run logs {flow}")
+    assert "SLURM job 1 is running" in log
+    assert "y rises with x" in log
+    summary = json.loads((slurm.project / "workspace/experiments/form/summary.json").read_text())
+    assert all(run["mlflow_run_id"] for run in summary["runs"])
+    slurm.login(f"prefect flow-run cancel {start(2, {'seconds': 3000})}")
+    slurm.expect_end(2, "CANCELLED")
+    assert not any(map(slurm.processes_of_the_user, NODES))

@@ -8,7 +8,7 @@ import pytest
 from jupyter_client.manager import start_new_kernel
 
 from tests.support.commands.program import Program
-from tests.support.services.slurm import wait_until
+from tests.support.hosts.network import wait_until
 
 CELLS = """
 import os, random, time

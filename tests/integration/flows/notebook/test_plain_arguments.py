@@ -136,7 +136,7 @@ def test_a_calibration_keeps_its_parameters_fixed(models):
         model=models.bowl,
         parameters={"centre": -2},
         factors={"x": {"low": 0, "high": 4}},
-        data=pd.DataFrame({"y": [9.0]}),
+        data=pd.DataFrame({"y": [9.0], "sd": [1.0]}),
         runs=200,
     )
     assert done.posterior["parameters.x"].median() == pytest.approx(1, abs=0.4)

@@ -12,7 +12,7 @@ import pytest
 
 from tests.support.commands.program import Program, call_prefect
 from tests.support.commands.projects import write
-from tests.support.services.slurm import wait_until
+from tests.support.hosts.network import wait_until
 
 MODEL = """
 import time

@@ -19,10 +19,10 @@ from tests.support.commands.program import (
     kill_everything,
 )
 from tests.support.faults.experiment import assert_undisturbed, command, is_stopped
+from tests.support.hosts.network import wait_until
 from tests.support.services.deployments import Service
 from tests.support.services.mlflow_server import start_mlflow
 from tests.support.services.ports import free_port
-from tests.support.services.slurm import wait_until
 
 pytestmark = pytest.mark.timeout(1_200)
 ON_RAY = ("executor=ray_local", "executor.min_nodes=1", "orchestrator=none")

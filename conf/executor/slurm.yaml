@@ -1,0 +1,7 @@
+# Submits a SLURM job, and returns. On one node it uses worker processes, and on several Ray.
+kind: slurm
+sbatch: "" # options of sbatch, such as: --nodes=2 --cpus-per-task=32 --time=4:00:00
+num_cpus: null # maximum CPUs; null: all of the job's
+max_in_flight: null # batches submitted at once; null: CPUs + 1
+partitions: 1 # processes to split one large network across
+wait_seconds: null # for a node that is large enough; null: 300

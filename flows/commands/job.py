@@ -1,0 +1,181 @@
+"""What a SLURM job does: run its experiment until the time is up, and queue itself again."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from contextlib import ExitStack
+from types import FrameType
+
+from rich.console import Console
+
+from quorumlab.flows.commands.run import launch_study
+from quorumlab.flows.services.processes import read_services
+from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.allocation import executor_on_nodes
+from quorumlab.flows.slurm.jobs import Job
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import (
+    FileWriteError,
+    Interrupted,
+    QuorumlabError,
+    RunFailed,
+    ServiceLost,
+)
+from quorumlab.sim_core.folders.host_lock import locked_for_this_host, waiting_for_other_hosts
+from quorumlab.sim_core.folders.workspace import open_workspace, remember_ledger
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.resume_steps import kept_steps
+from quorumlab.sim_core.ledger.snapshot import offering_snapshot
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.tasks.register import AS_SUBMITTED
+from quorumlab.tasks.session import Session
+
+REPORT_SECONDS = 2.0
+MORE_TIME = "A run needs more time, or checkpoints. Raise --time"
+
+
+class _Reporter(Terminal):
+    """Also tells the login host how the job stands."""
+
+    def __init__(self, job: Job) -> None:
+        super().__init__(Console(highlight=False))
+        self.job, self.record = job, job.progress
+        self.record.error = ""
+        self.steps_at_start: int | None = None
+        self._doing, self._due = "", 0.0
+
+    def stage(self, text: str) -> None:
+        super().stage(text)
+        self._doing = text
+        self.report()
+
+    def registered(self, session: Session) -> None:
+        self.record.name = session.name
+        self.steps_at_start = _stored_steps(session.ledger, session.name)
+        super().registered(session)
+
+    def provisional(self, table: object) -> None:
+        del table
+        if time.monotonic() >= self._due:
+            self.report()
+
+    def report(self, *, is_last: bool = False) -> None:
+        self._due = time.monotonic() + REPORT_SECONDS
+        parts = [self._doing] * (not is_last)
+        if self._n_runs:
+            parts.append(f"{100 * self._done // self._total} % of the steps, {self._runs_ended()}")
+        self.record.text = ", ".join(parts)
+        try:
+            self.job.note(self.record)
+        except FileWriteError as error:  # this must not end the runs, or hide their error
+            self.warn(str(error))
+
+
+def run_job(job: Job) -> None:
+    """Run a job's experiment in the present allocation.
+
+    Raises:
+        QuorumlabError: as `quorumlab run`, or the time is up and the job cannot go on.
+    """
+    reporter = _Reporter(job)
+    try:
+        goes_on = _use_the_time(job, reporter)
+    except QuorumlabError as error:
+        reporter.record.error = str(error).partition("\n")[0]
+        raise
+    finally:
+        reporter.report(is_last=True)
+    if goes_on:
+        reporter.note("progress is saved, and the job queues itself again")
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # SLURM's answer
+        client.requeue(os.environ["SLURM_JOB_ID"])
+
+
+def _use_the_time(job: Job, reporter: _Reporter) -> bool:
+    """Return whether the job needs another allocation."""
+    warnings, stop = [], signal.getsignal(signal.SIGTERM)
+
+    def at_the_limit(number: int, frame: FrameType | None) -> None:
+        warnings.append(number)
+        assert callable(stop)
+        stop(number, frame)
+
+    signal.signal(signal.SIGUSR1, at_the_limit)
+    has_workspace = False
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(waiting_for_other_hosts(reporter.stage))
+            stack.enter_context(locked_for_this_host(job.workspace))
+            has_workspace = True
+            _run(job, reporter)
+        except (KeyboardInterrupt, Interrupted, ServiceLost) as error:
+            if reporter.record.has_results:
+                return False
+            if not warnings and not (isinstance(error, ServiceLost) and _has_advanced(reporter)):
+                raise
+            if has_workspace and not _has_advanced(reporter):
+                raise RunFailed(
+                    f"the time was up before this job stored anything. {MORE_TIME}"
+                ) from error
+            _expect_a_restart_left(job)
+            return True
+        finally:
+            signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+    return False
+
+
+def _run(job: Job, reporter: _Reporter) -> None:
+    config, points = job.study()
+    workspace = open_workspace(job.workspace)
+    remember_ledger(workspace, config.ledger)
+    reporter.stage(f"starting on {os.environ['SLURM_JOB_NODELIST']}")
+    with ExitStack() as stack:
+        if config.ledger.kind == "sqlite":
+            open_engine(workspace.database, config.ledger).dispose()
+            stack.enter_context(offering_snapshot(workspace.database, reporter.warn))
+        executor = stack.enter_context(executor_on_nodes(config.executor, job.folder / "ray"))
+        changes = {"executor": executor, **_without_shared_files(config, reporter)}
+        AS_SUBMITTED.set(config.model_dump(mode="json", include=set(changes)))
+        name, failure = launch_study(config.model_copy(update=changes), points, terminal=reporter)
+        signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+        reporter.record.name, reporter.record.has_results = name, True
+    if failure is not None:
+        raise failure
+
+
+def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict[str, object]:
+    """Return the sections with which a job leaves alone the SQLite files of `quorumlab up`."""
+    changes: dict[str, object] = {}
+    is_up = bool(read_services(config.workspace))
+    if (is_up or config.ledger.kind != "sqlite") and not os.environ.get("PREFECT_API_URL"):
+        changes["orchestrator"] = config.orchestrator.model_copy(update={"kind": "none"})
+    if is_up and config.tracking.kind == "mlflow_local":
+        changes["tracking"] = config.tracking.model_copy(update={"kind": "off"})
+        reporter.note(
+            "the services of this workspace are up, and add the results to MLflow after the job"
+        )
+    return changes
+
+
+def _stored_steps(ledger: Ledger, name: str) -> int:
+    rows = ledger.runs_of(name)
+    return sum(kept_steps(ledger, rows).values()) + sum(row.has_result for row in rows)
+
+
+def _has_advanced(reporter: _Reporter) -> bool:
+    if reporter.steps_at_start is None:
+        return False
+    with opened(reporter.job.workspace) as (_, ledger):
+        return _stored_steps(ledger, reporter.record.name) > reporter.steps_at_start
+
+
+def _expect_a_restart_left(job: Job) -> None:
+    n_restarts = int(os.environ.get("SLURM_RESTART_COUNT", "0"))
+    if n_restarts >= int(os.environ.get("QUORUMLAB_MAX_RESTARTS") or 20):
+        raise Interrupted(
+            f"not finished after {n_restarts} restarts. To continue: quorumlab resume {job.name}"
+        )

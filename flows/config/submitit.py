@@ -1,0 +1,48 @@
+"""What takes the place of Hydra's launcher `submitit_slurm`."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+LAUNCHER = "hydra/launcher=submitit_slurm"
+SAME = (
+    "nodes",
+    "partition",
+    "qos",
+    "comment",
+    "constraint",
+    "exclude",
+    "gres",
+    "account",
+    "cpus_per_task",
+    "cpus_per_gpu",
+    "gpus_per_node",
+    "gpus_per_task",
+    "mem_per_cpu",
+    "mem_per_gpu",
+)
+OPTIONS = {name: f"--{name.replace('_', '-')}={{}}" for name in SAME} | {
+    "timeout_min": "--time={}",
+    "mem_gb": "--mem={}G",
+    "tasks_per_node": "--ntasks-per-node={}",
+}
+
+
+def instead_of_submitit(overrides: Sequence[str]) -> str:
+    """Return advice with the command that does what these overrides ask of the launcher."""
+    kept, options, dropped = [], [], []
+    for word in overrides:
+        key, _, value = word.lstrip("+").partition("=")
+        if not key.startswith(("hydra.launcher.", "hydra/launcher")):
+            kept.append(word)
+        elif (name := key.removeprefix("hydra.launcher.")) in OPTIONS:
+            options.append(OPTIONS[name].format(value.strip("'\"")))
+        elif word != LAUNCHER:
+            dropped.append(name)
+    own = ["executor=slurm", *[f"executor.sbatch={shlex.join(options)}"] * bool(options)]
+    rest = f" It has nothing for {', '.join(dropped)}." * bool(dropped)
+    return (
+        f"quorumlab submits one job for all runs, so ask for the CPUs and the time of all.{rest} Use:\n"
+        f"  {shlex.join(['quorumlab', 'run', '-m', *kept, *own])}"
+    )

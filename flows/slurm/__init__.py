@@ -1,0 +1,1 @@
+"""Experiments as SLURM jobs: submit them, follow them, and use their nodes."""

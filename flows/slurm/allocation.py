@@ -1,0 +1,82 @@
+"""Use the nodes of the present job: one with worker processes, several with Ray."""
+
+from __future__ import annotations
+
+import os
+import re
+import secrets
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.errors import ServiceUnavailable
+
+READY, FAILED = "the head is ready", "the head has failed"
+WAIT_SECONDS, STOP_SECONDS = 300.0, 20.0
+
+
+def cpus_of_this_node() -> int:
+    """Return the job's CPUs here. SLURM lists those of all nodes as `8(x2),4`."""
+    groups = re.findall(r"(\d+)(?:\(x(\d+)\))?", os.environ["SLURM_JOB_CPUS_PER_NODE"])
+    every = [int(n) for n, times in groups for _ in range(int(times or 1))]
+    return every[int(os.environ.get("SLURM_NODEID", "0"))]
+
+
+def memory_of_this_node() -> int:
+    """Return the MiB that the job's runs may use here, or 0 if SLURM sets no limit."""
+    per_cpu = int(os.environ.get("SLURM_MEM_PER_CPU", "0"))
+    total = int(os.environ.get("SLURM_MEM_PER_NODE") or per_cpu * cpus_of_this_node())
+    return max(0, total - int(os.environ.get("QUORUMLAB_RESERVE_MB") or min(total // 4, 2048)))
+
+
+@contextmanager
+def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorConfig]:
+    """Yield the executor for this job. If a Ray fails, its logs are kept in a folder.
+
+    Raises:
+        ServiceUnavailable: Ray does not start.
+    """
+    n_nodes = int(os.environ["SLURM_JOB_NUM_NODES"])
+    if asked.kind not in ("slurm", "ray_cluster") or asked.address != "auto":
+        yield asked
+    elif n_nodes == 1 and asked.partitions == 1:
+        n_cpus = min(cpus_of_this_node(), asked.num_cpus or sys.maxsize)
+        yield asked.model_copy(update={"kind": "processes", "num_cpus": n_cpus})
+    else:
+        wait = WAIT_SECONDS if asked.wait_seconds is None else asked.wait_seconds
+        with _ray(n_nodes, logs) as address:
+            yield asked.model_copy(
+                update={"kind": "ray_cluster", "address": address, "wait_seconds": wait}
+            )
+
+
+@contextmanager
+def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
+    """Other jobs may share the nodes, so the cluster has its own token, ports and folder."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        address = f"{socket.gethostname()}:{free.getsockname()[1]}"
+    os.environ |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": secrets.token_hex(32)}
+    os.environ["RAY_TMPDIR"] = f"/tmp/ray-{secrets.token_hex(4)}"  # noqa: S108  # nosec B108
+    step = [
+        *("srun", f"--nodes={n_nodes}", f"--ntasks={n_nodes}", "--ntasks-per-node=1", "--whole"),
+        *("--cpu-bind=none", "--export=ALL", "--no-kill", "--kill-on-bad-exit=0", "--wait=0"),
+        *(sys.executable, "-P", "-m", "quorumlab.flows.slurm.node"),
+        *(address, os.environ["SLURMD_NODENAME"], str(logs)),
+    ]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(step, stdin=pipe, stdout=pipe, text=True) as nodes:  # noqa: S603
+        try:
+            lines = (line.strip() for line in nodes.stdout or ())
+            if next((line for line in lines if line in (READY, FAILED)), FAILED) != READY:
+                raise ServiceUnavailable(
+                    f"Ray has not started in this job. Its logs are in {logs}. With --nodes=1, a job needs no Ray"
+                )
+            yield address
+        finally:
+            with suppress(subprocess.TimeoutExpired):  # a dead node does not answer
+                nodes.communicate(timeout=STOP_SECONDS)  # the end of their input stops them
+            nodes.kill()

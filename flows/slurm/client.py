@@ -1,0 +1,105 @@
+"""Call SLURM's commands. No shell is involved."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from collections.abc import Sequence
+
+from quorumlab.flows.services.processes import MARKER
+from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+
+ENDED = (
+    "BOOT_FAIL",
+    "CANCELLED",
+    "COMPLETED",
+    "DEADLINE",
+    "FAILED",
+    "NODE_FAIL",
+    "OUT_OF_MEMORY",
+    "PREEMPTED",
+    "TIMEOUT",
+    "FORGOTTEN",
+)
+"""The last one is ours: SLURM forgets a job minutes after its end."""
+
+
+def expect_slurm() -> None:
+    """Check that jobs can be submitted here.
+
+    Raises:
+        UserError: they cannot.
+    """
+    if shutil.which("sbatch") is None:
+        raise UserError(
+            "executor=slurm: this machine has no sbatch. Use the cluster's login host, or add "
+            "executor=auto to run here"
+        )
+
+
+def sbatch(options: Sequence[str], script: str) -> str:
+    """Submit a script. Return the job's id, which is `NUMBER` or `NUMBER;CLUSTER`.
+
+    Raises:
+        UserError: SLURM refuses.
+    """
+    done = _call("sbatch", "--parsable", *options, given=script)
+    job = done.stdout.strip().rpartition("\n")[2]
+    if not job[:1].isdigit():
+        said = done.stderr.strip() or done.stdout.strip()
+        raise UserError(f"SLURM has not taken the job. Check executor.sbatch.\n{said}")
+    return job
+
+
+def words_for(job: str) -> list[str]:
+    """Return the arguments that name a job."""
+    number, _, cluster = job.partition(";")
+    return [number, *[f"--clusters={cluster}"] * bool(cluster)]
+
+
+def state_of(job: str) -> tuple[str, str]:
+    """Return a job's state, and its nodes or why it waits.
+
+    Raises:
+        ServiceUnavailable: SLURM does not answer.
+    """
+    if shutil.which("squeue") is None:  # the workspace was copied from the cluster
+        return "FORGOTTEN", ""
+    done = _call("squeue", "--noheader", "--states=all", "--format=%T|%R", "-j", *words_for(job))
+    if "Invalid job id" not in done.stderr:
+        _expect_success(done)
+    state, has_row, place = done.stdout.strip().rpartition("\n")[2].partition("|")
+    return (state, place) if has_row else ("FORGOTTEN", "")
+
+
+def cancel(job: str) -> None:
+    """Cancel a job.
+
+    Raises:
+        ServiceUnavailable: SLURM refuses.
+    """
+    _expect_success(_call("scancel", *words_for(job)))
+
+
+def requeue(job: str) -> None:
+    """End a job, and put it back into the queue.
+
+    Raises:
+        ServiceUnavailable: SLURM refuses.
+    """
+    _expect_success(_call("scontrol", "requeue", job))
+
+
+def _call(*command: str, given: str = "") -> subprocess.CompletedProcess[str]:
+    """A job must not pass for a flow or service of this host, and no filter may hide it."""
+    hidden = ("PREFECT_", MARKER, "SQUEUE_", "SCANCEL_")
+    environment = {k: v for k, v in os.environ.items() if not k.startswith(hidden)}
+    return subprocess.run(  # noqa: S603
+        command, input=given, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+def _expect_success(done: subprocess.CompletedProcess[str]) -> None:
+    if done.returncode:
+        raise ServiceUnavailable(f"{' '.join(done.args)} has failed: {done.stderr.strip()}")

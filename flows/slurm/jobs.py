@@ -1,0 +1,145 @@
+"""The files of a job in `WORKSPACE/jobs`. All hosts can read them while it has the ledger."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from quorumlab.flows.slurm import client
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.runs.plan import Point
+
+
+@dataclass(frozen=True)
+class Submission:
+    """What the login host knows of a job."""
+
+    id: str
+    name: str
+
+
+@dataclass
+class JobProgress:
+    """What a job says about itself."""
+
+    name: str = ""
+    """That of its experiment, once that is in the ledger."""
+    text: str = ""
+    error: str = ""
+    has_results: bool = False
+    """Whether the experiment has ended, with or without failed runs."""
+
+
+@dataclass(frozen=True)
+class Job:
+    """A job's folder."""
+
+    folder: Path
+
+    @classmethod
+    def new(cls, workspace: Path) -> Job:
+        """Choose a folder. Their names sort by time."""
+        return cls(_folder_of_jobs(workspace) / f"{time.time_ns() // 10**6}-{os.getpid()}")
+
+    @property
+    def workspace(self) -> Path:
+        """The workspace that it belongs to."""
+        return self.folder.parents[1]
+
+    @property
+    def submission(self) -> Submission:
+        """Its id and its experiment."""
+        return Submission(**self._read("submission"))
+
+    @property
+    def progress(self) -> JobProgress:
+        """What it has last reported."""
+        has_begun = (self.folder / "progress.json").exists()
+        return JobProgress(**self._read("progress")) if has_begun else JobProgress()
+
+    @property
+    def name(self) -> str:
+        """The name of its experiment."""
+        return self.progress.name or self.submission.name
+
+    @property
+    def cancel_command(self) -> str:
+        """What a user types to cancel it."""
+        return shlex.join(["scancel", *client.words_for(self.submission.id)])
+
+    def is_active(self) -> bool:
+        """Return whether it waits or runs. If SLURM does not answer, it may."""
+        if self.progress.has_results:
+            return False
+        with suppress(ServiceUnavailable):
+            return client.state_of(self.submission.id)[0] not in client.ENDED
+        return True
+
+    def note(self, record: Submission | JobProgress) -> None:
+        """Store one of the two records. Each has a single writer."""
+        name = "submission" if isinstance(record, Submission) else "progress"
+        write_whole(self.folder / f"{name}.json", msgspec.json.encode(record))
+
+    def store(self, config: ExperimentConfig, points: Sequence[Point]) -> None:
+        """Store what it is to run."""
+        write_whole(self.folder / "study.json", json.dumps(as_stored(config, points)))
+
+    def study(self) -> tuple[ExperimentConfig, list[Point]]:
+        """Return what `store` was given."""
+        stored = self.stored()
+        config = experiment_config(stored["config"] | {"workspace": self.workspace})
+        return config, [Point(**point) for point in stored["points"]]
+
+    def stored(self) -> dict[str, Any]:
+        """Return the same as plain values."""
+        return self._read("study")
+
+    def _read(self, name: str) -> dict[str, Any]:
+        try:
+            return dict(json.loads((self.folder / f"{name}.json").read_bytes()))
+        except (OSError, ValueError, TypeError) as error:
+            raise WorkspaceError(
+                f"the job in {self.folder} cannot be read: {error}. Delete that folder, and submit it again"
+            ) from error
+
+
+def as_stored(config: ExperimentConfig, points: Sequence[Point]) -> dict[str, Any]:
+    """Return a study as plain values."""
+    return {
+        "config": config.model_dump(mode="json"),
+        "points": [p.model_dump(mode="json") for p in points],
+    }
+
+
+def jobs_of(workspace: Path, name: str | None = None) -> list[Job]:
+    """Return the jobs of a workspace or of one experiment, the latest first."""
+    files = sorted(_folder_of_jobs(workspace).glob("*/submission.json"), reverse=True)
+    return [job for file in files if name in (None, (job := Job(file.parent)).name)]
+
+
+def active_jobs(workspace: Path, name: str | None = None) -> list[Job]:
+    """Return those that wait or run."""
+    return [job for job in jobs_of(workspace, name) if job.is_active()]
+
+
+def versions_of_jobs(workspace: Path) -> set[str]:
+    """Return the stored versions of the jobs whose experiments are not in the ledger yet."""
+    studies = (job.stored() for job in jobs_of(workspace) if not job.progress.name)
+    every = (v for s in studies for v in (s["config"], *(p["settings"] for p in s["points"])))
+    return {values["frozen"] for values in every if values.get("frozen")}
+
+
+def _folder_of_jobs(workspace: Path) -> Path:
+    return workspace.expanduser().absolute() / "jobs"

@@ -1,0 +1,135 @@
+"""Keep Ray running on one node of a job, until this program's input ends.
+
+python -m quorumlab.flows.slurm.node HOST:PORT NAME_OF_THE_HEAD FOLDER_FOR_LOGS
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
+from quorumlab.flows.slurm.allocation import FAILED, READY, cpus_of_this_node, memory_of_this_node
+
+MAX_FAILED_STARTS = 3
+HAS_STARTED = b"Ray runtime started"
+MARKER = "QUORUMLAB_RAY_NODE"
+"""Identifies the processes of this node's Ray, also when their parent has died."""
+
+
+class Node:
+    """Starts Ray again if it ends, as it does when the head is out of reach for a minute."""
+
+    def __init__(self, address: str, head: str, logs: str) -> None:
+        self._address, self._name = address, os.environ["SLURMD_NODENAME"]
+        self._is_head, self._logs = self._name == head, Path(logs, self._name)
+        self._folder, self._stopping = Path(os.environ["RAY_TMPDIR"]), threading.Event()
+
+    def serve(self) -> None:
+        """Return when the job ends, or Ray has failed to start several times in a row."""
+        signal.signal(signal.SIGTERM, lambda *_: self._stopping.set())
+        threading.Thread(target=self._await_end, daemon=True).start()
+        self._folder.mkdir(mode=0o700, exist_ok=True)
+        n_failures = 0
+        try:
+            while n_failures < MAX_FAILED_STARTS and self._await_head():
+                has_started = self._run_ray()
+                if self._stopping.wait(1.0):  # SLURM may have signalled Ray first
+                    return
+                self._keep_logs("has ended" if has_started else "has failed to start")
+                if has_started and self._is_head:  # its cluster is lost with it
+                    return
+                n_failures = 0 if has_started else n_failures + 1
+        finally:
+            shutil.rmtree(self._folder, ignore_errors=True)
+            if self._is_head:
+                print(FAILED, flush=True)
+
+    def _await_end(self) -> None:
+        os.read(0, 1)
+        self._stopping.set()
+
+    def _await_head(self) -> bool:
+        host, _, port = self._address.rpartition(":")
+        while not (self._is_head or self._stopping.wait(1.0)):
+            with suppress(OSError), socket.create_connection((host, int(port)), 3.0):
+                break
+        return not self._stopping.is_set()
+
+    def _run_ray(self) -> bool:
+        """Return whether it has started."""
+        output, has_started = self._folder / f"{self._name}.log", False
+        mark = f"{self._folder} {self._name}"
+        with output.open("w") as file:
+            ray = subprocess.Popen(  # noqa: S603
+                self._command(),
+                env=os.environ | {MARKER: mark},
+                stdin=subprocess.DEVNULL,
+                stdout=file,
+                stderr=file,
+            )
+        try:
+            while ray.poll() is None and not self._stopping.wait(0.5):
+                if (
+                    not has_started
+                    and (has_started := HAS_STARTED in output.read_bytes())
+                    and self._is_head
+                ):
+                    print(READY, flush=True)
+        finally:
+            _kill_all(mark)
+            ray.wait()
+        return has_started
+
+    def _command(self) -> list[str]:
+        port, memory = self._address.rpartition(":")[2], memory_of_this_node()
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            client = f"--ray-client-server-port={free.getsockname()[1]}"
+        of_head = "--head", f"--port={port}", client, "--include-dashboard=false"
+        return [
+            *(
+                sys.executable,
+                "-P",
+                "-u",
+                "-m",
+                "quorumlab.flows.cli.main",
+                "ray",
+                "start",
+                "--block",
+            ),
+            *(of_head if self._is_head else [f"--address={self._address}"]),
+            f"--num-cpus={cpus_of_this_node()}",  # Ray would count the whole machine
+            *[f"--memory={memory << 20}"] * bool(memory),
+            "--object-store-memory=200000000",
+            *("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"),
+        ]
+
+    def _keep_logs(self, what: str) -> None:
+        self._logs.mkdir(parents=True, exist_ok=True)
+        for file in (
+            *self._folder.glob("*.log"),
+            *sorted(self._folder.glob("ray/session_2*/logs/*.*")),
+        ):
+            if "worker" not in file.name and file.is_file() and file.stat().st_size:
+                shutil.copy(file, self._logs)
+        print(f"Ray {what} on {self._name}. Its logs are in {self._logs}", file=sys.stderr)
+
+
+def _kill_all(mark: str) -> None:
+    family = set(psutil.Process().children(recursive=True))
+    for process in psutil.process_iter(["environ"]):
+        if process in family or (process.info["environ"] or {}).get(MARKER) == mark:
+            with suppress(psutil.NoSuchProcess):
+                process.kill()
+
+
+if __name__ == "__main__":
+    Node(*sys.argv[1:]).serve()

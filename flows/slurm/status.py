@@ -1,0 +1,69 @@
+"""Say how jobs stand, without the ledger."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.jobs import Job, jobs_of
+from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.folders.host_lock import mark_of_other_host
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.text.escaping import for_terminal
+
+HAS_ENDED = {"FORGOTTEN": "has ended", "FAILED": "has failed", "CANCELLED": "was cancelled"}
+
+
+def describe(job: Job) -> str:
+    """Return a job's state and progress in a line."""
+    number, progress = job.submission.id, job.progress
+    try:
+        state, place = client.state_of(number)
+    except ServiceUnavailable as error:
+        state, place = "of unknown state", f"({error})"
+    if state in client.ENDED:
+        words = HAS_ENDED.get(state, f"has ended ({state})")
+    else:
+        words = f"is {state.lower()} {'on ' * (not place.startswith('('))}{place}"
+    head = f"{job.name}: SLURM job {number} {words.removesuffix(' (None)')}"
+    return "; ".join(filter(None, [head, progress.text, progress.error]))
+
+
+def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
+    """Print how a job stands, and the commands for it."""
+    lines = [describe(job)]
+    place = [] if job.workspace == workspace_folder() else ["--workspace", str(job.workspace)]
+    name = shlex.join([job.name, *place])
+    if job.is_active():
+        activity = ActivityFiles(job.workspace).read(job.name)
+        lines += [str(activity)] if activity and " is running " in lines[0] else []
+        lines += [f"to follow it: quorumlab status {name}"] * is_new
+        lines.append(f"to cancel it: {job.cancel_command}")
+    else:
+        lines.append(f"to continue: quorumlab resume {name}")
+    for line in lines:
+        console.print(for_terminal(line), soft_wrap=True)
+
+
+def show_jobs(folder: Path, name: str | None, console: Console) -> bool:
+    """Print the jobs that have no results. Return whether the ledger can add nothing to that."""
+    latest = {job.name: job for job in reversed(jobs_of(folder, name))}
+    jobs = [job for job in latest.values() if not job.progress.has_results]
+    if not jobs:
+        return False
+    workspace, changed = Workspace(jobs[0].workspace), dict[str, float]()
+    is_taken = workspace.database.exists() and mark_of_other_host(workspace.folder)
+    if workspace.has_ledger and not is_taken:
+        with opened(folder) as (_, ledger):
+            changed = {each.name: each.updated_at for each in ledger.experiments()}
+    for job in jobs:
+        is_latest_news = not is_taken and changed.get(job.name, 0) <= job.folder.stat().st_mtime
+        if is_latest_news or job.is_active() or (is_taken and name):
+            show_job(job, console)
+    return name not in changed if name else not changed

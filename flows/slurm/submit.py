@@ -1,0 +1,133 @@
+"""Submit a checked experiment as a job, and wait for it."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import shutil
+import sys
+import time
+from collections.abc import Callable, Sequence
+from contextvars import ContextVar
+from typing import Any
+
+from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
+from quorumlab.flows.slurm.status import describe
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.model_interface.capabilities import Preparation
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Plan, Point
+
+USUAL_OPTIONS = (
+    "--dependency=singleton",
+    "--signal=B:USR1@60",
+    "--requeue",
+    "--no-kill",
+    "--open-mode=append",
+)
+"""Wait for the workspace's other jobs, warn of the time limit, and outlive a node."""
+REFUSED_OPTIONS = ("--wrap", "--array", "-a")
+FIRST_POLL_SECONDS, MAX_POLL_SECONDS = 2.0, 30.0
+FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
+"""`quorumlab.sbatch` is a job already. Its experiment goes into this list instead of the queue."""
+
+
+def is_for_slurm(config: ExperimentConfig) -> bool:
+    """Return whether an experiment is to be submitted."""
+    return config.executor.kind == "slurm" or FOR_THIS_JOB.get() is not None
+
+
+def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job:
+    """Store an experiment with today's files, and queue it. If it is queued already, return that job.
+
+    Raises:
+        UserError: SLURM refuses, or another experiment of its name is queued.
+    """
+    config = config.model_copy(update={"workspace": open_workspace(config.workspace).folder})
+    job, own = Job.new(config.workspace), FOR_THIS_JOB.get()
+    options = _options(config, job)
+    if own is None:
+        client.expect_slurm()
+        if (queued := _queued(config, points, plan.name)) is not None:
+            return queued
+    Preparation.of(load_model(config.model)).prepare(plan.configs)
+    job.store(config, points)
+    try:
+        number = client.sbatch(options, _script(job)) if own is None else os.environ["SLURM_JOB_ID"]
+    except BaseException:
+        shutil.rmtree(job.folder)
+        raise
+    job.note(Submission(number, plan.name))
+    if own is not None:
+        own.append(job)
+    return job
+
+
+def _queued(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job | None:
+    for job in active_jobs(config.workspace, name):
+        if _without_version(job.stored()) == _without_version(as_stored(config, points)):
+            return job
+        raise ExperimentConflict(
+            f"{name} has a job already, with other settings or files. Wait for it, choose another "
+            f"experiment.name, or cancel it: {job.cancel_command}"
+        )
+    return None
+
+
+def _without_version(study: dict[str, Any]) -> dict[str, Any]:
+    """The job's own output makes a new version of the project, but with the same `code`."""
+    return study | {"config": study["config"] | {"frozen": None}}
+
+
+def command_for(config: ExperimentConfig) -> str:
+    """Return what `submit` would do, as a shell command with the job's script."""
+    job = Job.new(config.workspace)
+    return f"{shlex.join(['sbatch', *_options(config, job)])} <<'END'\n{_script(job)}END"
+
+
+def _options(config: ExperimentConfig, job: Job) -> list[str]:
+    """The user's options come last, and so win. They are arguments, and never enter the script."""
+    try:
+        given = shlex.split(config.executor.sbatch)
+    except ValueError as error:
+        raise ConfigurationError(
+            f"{error}. Write it as in a shell", key="executor.sbatch"
+        ) from error
+    for word in (word for word in given if word.startswith(REFUSED_OPTIONS)):
+        raise ConfigurationError(
+            f"one job runs the whole experiment. Leave out {word}", key="executor.sbatch"
+        )
+    name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
+    return [f"--job-name={name}", *USUAL_OPTIONS, *given]
+
+
+def _script(job: Job) -> str:
+    command = [sys.executable, "-P", "-m", "quorumlab.flows.cli.main", "job", str(job.folder)]
+    return (
+        f"#!/bin/sh\ncd {shlex.quote(str(project_folder()))} || exit\nexec {shlex.join(command)}\n"
+    )
+
+
+def wait_for(job: Job, tell: Callable[[str], object]) -> None:
+    """Tell how a job proceeds until it has results. If this is interrupted, the job is cancelled.
+
+    Raises:
+        RunFailed: it has ended without them.
+    """
+    told, pause = "", FIRST_POLL_SECONDS
+    try:
+        while job.is_active():
+            if (text := describe(job)) != told:
+                tell(told := text)
+            time.sleep(pause)
+            pause = min(1.1 * pause, MAX_POLL_SECONDS)
+    except BaseException:
+        client.cancel(job.submission.id)
+        raise
+    if not job.progress.has_results:
+        raise RunFailed(f"{describe(job)}. To continue: quorumlab resume {job.name}")
