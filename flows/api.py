@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
+from quorumlab.flows.batch_results import BatchResults
 from quorumlab.flows.commands.run import launch_study
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
@@ -65,7 +66,8 @@ def run(
         model: A function or class, imported or defined in a notebook's cells. Or a text as for
             `--model`: `"wolves.py:WolfSheep"`.
         parameters: The model's arguments by name. A list, a range or a one-dimensional array is
-            swept. A data frame has a row for each point.
+            swept. A data frame has a row for each point. With this argument, `pd.DataFrame(results)`
+            has the rows of Mesa's `batch_run`.
         replicates: Runs of each point.
         steps: Steps of each run.
         name: Name of the experiment; by default one that is made from its settings.
@@ -97,7 +99,12 @@ def run(
     words, rows = arguments.resolved(str(word) for own in (points or {}).values() for word in own)
     config, found = compose_study(words, multirun=True, points=points, given=rows)
     return _results(
-        config, found, arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure
+        config,
+        found,
+        arguments.warnings,
+        quiet=quiet,
+        raise_on_failure=raise_on_failure,
+        has_rows=parameters is not None,
     )
 
 
@@ -234,6 +241,7 @@ def _results(
     *,
     quiet: bool,
     raise_on_failure: bool,
+    has_rows: bool = False,
 ) -> Results:
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
@@ -257,6 +265,7 @@ def _results(
     if failure is not None and raise_on_failure:
         raise failure
     results = load(name, workspace=config.workspace)
+    results = BatchResults(**vars(results)) if has_rows else results
     if progress is not None:
         progress.give_way_to(results)
     return results

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 from warnings import warn
 
 from quorumlab.sim_core.analysis.records import RunRecord
@@ -23,12 +23,6 @@ class RunData:
 
     folder: Path
     _results: ExperimentResults
-
-    def __iter__(self) -> Iterator[dict[str, Any]]:
-        """Yield rows with the columns of Mesa's `batch_run`, for `pd.DataFrame(results)`."""
-        from quorumlab.sim_core.analysis.batch_rows import batch_rows
-
-        return batch_rows(self.folder.parents[1], self._results.records)
 
     def table(
         self,

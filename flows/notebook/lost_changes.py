@@ -22,8 +22,11 @@ def lost_changes(
         if vars(source.module) is not cells.variables:
             members = (v for v in vars(source.module).values() if not isinstance(v, ModuleType))
             homes = dict.fromkeys(map(id, [source.module, *members]), source.path.name) | homes
-    lines = {}
+    lines: dict[str, str] = {}
     for statement in cells.executed:
+        match statement:
+            case ast.Expr(ast.Call(function, [module])) if ast.unparse(function).endswith("reload"):
+                lines.pop(homes.get(id(_owners(module, cells)[-1]), ""), None)
         for target in _changed_by(statement):
             owners = [id(each) for each in _owners(target, cells) if each is not None]
             if owners and owners[0] in homes and not {*owners} & {*map(id, passed)}:

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import ast
+import linecache
+import warnings
 from datetime import date
 from enum import Enum, EnumType
+from functools import lru_cache
 from numbers import Number
 from pathlib import PurePath
-from types import CellType, FunctionType
+from types import CellType, CodeType, FunctionType
 from typing import Any
 
 import numpy as np
 
-from quorumlab.flows.config.imported.bytecode import functions_in, instructions
+from quorumlab.flows.config.imported.bytecode import codes_in, functions_in, instructions
 
 MAX_DEPTH = 8
 ANNOTATE = "__annotate_func__"
@@ -46,8 +50,29 @@ def outline(value: Any, depth: int = 0) -> object:
     if isinstance(value, set | frozenset):
         return sorted(repr(outline(item, depth + 1)) for item in value)
     parts = _parts(value) if depth < MAX_DEPTH else []
-    code = instructions(value.__code__) if isinstance(value, FunctionType) else None
+    code = _whatever_its_lines(value.__code__) if isinstance(value, FunctionType) else None
     return outline(type(value)), code, [outline(part, depth + 1) for part in parts]
+
+
+def _whatever_its_lines(code: CodeType) -> list[object]:
+    """Return the instructions that code has after `ast.unparse`. Python's jumps depend on line breaks."""
+    own = instructions(code)
+    for as_written, unparsed in _both_ways("".join(linecache.getlines(code.co_filename))):
+        if as_written.co_name == code.co_name and instructions(as_written) == own:
+            return instructions(unparsed)
+    return own
+
+
+@lru_cache(maxsize=1_000)
+def _both_ways(source: str) -> list[tuple[CodeType, CodeType]]:
+    flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+    try:
+        with warnings.catch_warnings(action="ignore"):  # the cell has shown them
+            texts = source, ast.unparse(ast.parse(source))
+            first, second = (compile(text, "", "exec", flags, dont_inherit=True) for text in texts)
+        return list(zip(codes_in(first), codes_in(second), strict=True))
+    except (SyntaxError, ValueError):  # the code is then compared as it is
+        return []
 
 
 def _parts(value: Any) -> list[object]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.runs.run_row import State
 
 Row = dict[str, Any]
@@ -19,16 +20,25 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
     """Yield a row for each finished run and agent: at the last step, or as `collect.every` says.
 
     A run that has collected nothing gives its metrics.
+
+    Raises:
+        UserError: a model has collected several times in a step, and only some collections are kept.
     """
     finished = [run for run in records if run.state == State.FINISHED]
     model, agents = (_Collections(workspace, finished, name) for name in ("model", "agents"))
-    for number, run in enumerate(records):
+    for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
         if run.state != State.FINISHED:
             continue
         of_model, of_agents, settings = model.of(run), agents.of(run), _settings(run)
         steps = sorted({*of_model, *of_agents}) or [run.steps]
         metrics = {} if of_model or of_agents else run.metrics
-        for step in steps if run.config.get("collect", {}).get("every") else steps[-1:]:
+        every, last = run.config.get("collect", {}).get("every") or 0, max(of_agents, default=0)
+        if every > 1 and any(step < last and step not in of_agents for step in of_model):
+            raise UserError(
+                "the tables of the model and of its agents have kept different steps, so their rows "
+                "cannot be joined. Use collect.every=1"
+            )
+        for step in steps if every > 0 else steps[-1:]:
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
             row |= of_model[step][-1] if step in of_model else metrics
             for agent in of_agents.get(step) or [{}]:
@@ -56,5 +66,7 @@ class _Collections:
         found = defaultdict(list)
         if self._tables and (part := self._parts.get(id(run))):
             for row in self._tables.read(part).to_pylist():
-                found[row["step"]].append({k: v for k, v in row.items() if k not in OF_A_TABLE})
+                found[row["step"]].append(
+                    {k.removeprefix("metrics."): v for k, v in row.items() if k not in OF_A_TABLE}
+                )
         return found

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import dis
 import inspect
+import re
 from bisect import bisect_left
+from collections.abc import Iterator
 from types import CellType, CodeType, FunctionType, MethodType
 from typing import Any
 
@@ -17,7 +19,9 @@ WRAPPED = ("__wrapped__", "py_func", "pyfunc", "func")
 def instructions(code: CodeType) -> list[object]:
     """Return what code does, whatever its file and lines."""
     bytecode: Any = dis.Bytecode(code)
-    steps = [step for step in bytecode if step.opname not in WITHOUT_EFFECT]
+    steps = [
+        part for step in bytecode if step.opname not in WITHOUT_EFFECT for part in _parts(step)
+    ]
     offsets = [step.offset for step in steps]
     found: list[object] = [inspect.getargs(code), code.co_argcount, code.co_posonlyargcount]
     for step in steps:
@@ -37,10 +41,25 @@ def instructions(code: CodeType) -> list[object]:
     return [*found, *(bisect_left(offsets, at) for at in handlers)]
 
 
+def _parts(step: Any) -> list[Any]:
+    """From 3.13 on, Python joins two uses of local variables if they are on one line."""
+    names = re.findall("(?:LOAD|STORE)_FAST", step.opname)
+    values = step.argval if len(names) > 1 else [step.argval] * len(names)
+    return [step._replace(opname=n, argval=v) for n, v in zip(names, values, strict=True)] or [step]
+
+
 def _constant(value: object) -> object:
     if isinstance(value, CodeType):
         return instructions(value)
     return sorted(map(repr, value)) if isinstance(value, frozenset) else repr(value)
+
+
+def codes_in(code: CodeType) -> Iterator[CodeType]:
+    """Yield the code of all functions and classes that some code defines."""
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield constant
+            yield from codes_in(constant)
 
 
 def functions_in(value: object) -> list[FunctionType]:

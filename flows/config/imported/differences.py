@@ -14,10 +14,9 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from importlib.machinery import SourceFileLoader
-from types import CodeType
 from typing import Any
 
-from quorumlab.flows.config.imported.bytecode import functions_in, instructions
+from quorumlab.flows.config.imported.bytecode import codes_in, functions_in, instructions
 from quorumlab.flows.config.imported.sources import (
     DEFINITIONS,
     Source,
@@ -112,7 +111,7 @@ def _of_function(source: Source, node: ast.FunctionDef, found: object, name: str
         yield f"{name} is something else in memory than in the file"
     if len(own) != 1:
         return
-    written = (code for code in _codes_in(source.code) if code.co_qualname == name)
+    written = (code for code in codes_in(source.code) if code.co_qualname == name)
     if _is_compiled_as_usual(source) and instructions(own[0].__code__) not in map(
         instructions, written
     ):
@@ -140,13 +139,6 @@ def _of_literal(source: Source, name: str, node: ast.expr | None, found: object)
         return
     if repr(written) != repr(found) and not (isinstance(found, set) and written == found):
         yield f"{name} is {reprlib.repr(found)} in memory, but {reprlib.repr(written)} in the file"
-
-
-def _codes_in(code: CodeType) -> Iterator[CodeType]:
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield constant
-            yield from _codes_in(constant)
 
 
 def _may_change(source: Source, value: ast.expr | None) -> bool:

@@ -54,8 +54,10 @@ class Herd:
         assert (done.state, done.warnings) == ("finished", [])
         (self._home / "herd.py").write_text(MODEL)
         with chdir(self._home):
-            for row in done:
-                model = runpy.run_path("herd.py")["Herd"](row.get("need", 1), row["seed"])
+            for row in done.runs.to_dict("records"):
+                model = runpy.run_path("herd.py")["Herd"](
+                    row.get("parameters.need", 1), row["model_seed"]
+                )
                 for _ in range(self._n_steps):
                     model.step()
                 assert row["weight"] == model.weight

@@ -128,6 +128,35 @@ def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
 def test_rows_of_a_function_have_its_metrics(models):
     done = run(*QUICK, model=models.bowl, parameters={"x": [1, 5], "centre": 2}, replicates=1)
     assert [(row["x"], row["centre"], row["y"]) for row in done] == [(1, 2, 1), (5, 2, 9)]
+    assert (len(done), done[-1]["y"]) == (2, 9)
+
+
+@pytest.mark.usefixtures("models")
+def test_rows_never_join_different_collections():
+    twice = """
+        import mesa
+
+        class Twice(mesa.Model):
+            def __init__(self, w=0):
+                super().__init__()
+                self.one = mesa.Agent(self)
+                self.one.w = w
+                self.datacollector = mesa.DataCollector({"all": lambda m: m.one.w}, {"w": "w"})
+
+            def step(self):
+                for _ in range(2):
+                    self.one.w += 1
+                    self.datacollector.collect(self)
+    """
+    write({"twice.py": twice})
+    call = {"model": "twice.py:Twice", "parameters": {"w": 0}, "steps": 3, "replicates": 1}
+    with pytest.raises(UserError, match=r"Use collect\.every=1"):
+        list(run(*QUICK, "collect.every=2", **call))
+    assert [(r["all"], r["w"]) for r in run(*QUICK, "collect.every=1", **call)] == [
+        (2, 2),
+        (4, 4),
+        (6, 6),
+    ]
 
 
 def test_a_calibration_keeps_its_parameters_fixed(models):

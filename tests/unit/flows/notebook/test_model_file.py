@@ -15,6 +15,12 @@ from quorumlab.flows.notebook.model_file import model_file
 from quorumlab.flows.plain_arguments import Arguments
 
 NOTEBOOKS = {
+    "comprehension over lines": [
+        "def f(a=1, b=2):\n return tuple(\n x\n for x in range(5)\n if x > a\n and x != b\n ), [\n y\n for y in (a and\n [a]\n or [b])\n if y\n ]"
+    ],
+    "several lines": [
+        "def f(a=1, b=2):\n c = max(a,\n b); return (c and\n a) or (\n b if a\n else c)"
+    ],
     "changed dictionary": ["P = {'a': 1}", "def f(): return P['a']", "P['a'] = 2"],
     "redefined function": ["def g(): return 1", "def f(): return g()", "def g(): return 2"],
     "default of its time": ["N = 1", "def f(n=N, *, m=N + 1): return n, m, N", "N = 5"],
@@ -186,6 +192,7 @@ def test_an_edited_file_is_not_overwritten(notebook):
         ("rates.TABLE.update(a=2)", True),
         ("rates.usual.a += 1", True),
         ("own = dict(rates.TABLE); own['a'] = 2", False),
+        ("rates.usual.a = 2; import importlib; importlib.reload(rates)", False),
         ("def g(): rates.usual.a = 2", False),
         ("rates.passed['a'] = 2", False),
     ],
