@@ -157,6 +157,7 @@ MOVED = {
         for name in names.split()
     },
     "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
+    f"quorumlab.{_EXTERNAL}.edits.editable": [f"{_EXTERNAL}.edits.document"],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {
@@ -183,6 +184,7 @@ RENAMED_IN = {
         "one_moment": "planning_cache",
     },
     "quorumlab.tasks.start_over": {"Kept": "RenamedExperiment", "make_way": "rename_if_outdated"},
+    f"quorumlab.{_EXTERNAL}.edits.editable": {"Editable": "Document"},
 }
 """Names of later releases, by their old module."""
 PROGRAMS = {"flows.register": "quorumlab.flows.services.register"}

@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.edits.editable import Editable
+from quorumlab.sim_core.models.external.edits.document import Document
 from quorumlab.sim_core.models.external.edits.formats import parameter_file
 from quorumlab.sim_core.models.external.edits.python_source import PythonSource
 from quorumlab.sim_core.models.external.edits.templates import Template
@@ -40,7 +40,7 @@ class EditedFiles:
         """
         self._version, self._store = version, store
         self.originals: dict[str, bytes] = {}
-        self.editables: dict[str, Editable] = {}
+        self.editables: dict[str, Document] = {}
         self.notebook: str | None = None
         """The name of the model, if it is a notebook. Its content here is its code."""
         if script is not None:

@@ -24,7 +24,15 @@ Edits = dict[Path, Any]
 
 
 class Document(ABC):
-    """A file of nested values. `conflicts` says why some cannot be set; `hidden` are not recorded."""
+    """A file whose nested values can be changed, while all its other bytes stay.
+
+    `conflicts` says why some cannot be set; `hidden` are not recorded.
+    """
+
+    defaults: Values
+    """The nested JSON values that the file has now. Keys are texts."""
+    others: Values
+    """Nested like `defaults`, with None as leaves: the names without a recorded default."""
 
     def __init__(
         self,

@@ -8,8 +8,7 @@ from collections.abc import Callable
 from pathlib import PurePath
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.edits.document import unreadable
-from quorumlab.sim_core.models.external.edits.editable import Editable
+from quorumlab.sim_core.models.external.edits.document import Document, unreadable
 from quorumlab.sim_core.models.external.edits.ini_file import IniFile
 from quorumlab.sim_core.models.external.edits.json_file import JsonFile
 from quorumlab.sim_core.models.external.edits.python_source import PythonSource
@@ -19,7 +18,7 @@ from quorumlab.sim_core.models.external.worker.calling.constants import find_con
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
 
 
-def _python_file(name: str, content: bytes) -> Editable:
+def _python_file(name: str, content: bytes) -> Document:
     try:
         encoding, _ = tokenize.detect_encoding(io.BytesIO(content).readline)
         source = content.decode(encoding)
@@ -30,7 +29,7 @@ def _python_file(name: str, content: bytes) -> Editable:
         raise ConfigurationError(str(error)) from None
 
 
-FORMATS: dict[str, Callable[[str, bytes], Editable]] = {
+FORMATS: dict[str, Callable[[str, bytes], Document]] = {
     ".json": JsonFile,
     ".yaml": YamlFile,
     ".yml": YamlFile,
@@ -43,7 +42,7 @@ FORMATS: dict[str, Callable[[str, bytes], Editable]] = {
 }
 
 
-def parameter_file(name: str, content: bytes) -> Editable:
+def parameter_file(name: str, content: bytes) -> Document:
     """Read a file with parameters.
 
     Raises:
