@@ -30,7 +30,6 @@ from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.models.external.pool import host_of
-from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import expect_known, shown
@@ -149,8 +148,7 @@ def registration(overrides: Sequence[str]) -> Registration:
         found: dict[str, Any] = {}
         docstrings: list[str] = []
         if isinstance(config, ExternalSettings):
-            binding = binding_of(config)
-            found = host_of(config).signature(config, binding.kind, binding.method)
+            found = host_of(config).signature(config)
             docstrings = host_of(config).description.get("docstrings", [])
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices

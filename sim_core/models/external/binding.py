@@ -87,6 +87,11 @@ class Binding(Frozen):
     trial: Trial | None = None
 
     @property
+    def is_python(self) -> bool:
+        """Whether the model's code runs in the worker's own Python."""
+        return self.kind not in ("command", "program")
+
+    @property
     def is_stepwise(self) -> bool:
         """Whether `simulation.steps` says how long a run is."""
         return takes_steps(self.kind, self.method)

@@ -226,7 +226,7 @@ class External(
         described(host)
         settings = with_binding(settings, host)
         binding = binding_of(settings)
-        signature = host.signature(settings, binding.kind, binding.method)
+        signature = host.signature(settings)
         if names := missing(host.call(settings), binding, signature):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             text = f"{name_of(settings.program)} needs values: {assignments}"

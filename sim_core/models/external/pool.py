@@ -150,7 +150,12 @@ class Host:
             self._edited[key] = EditedFiles(settings, self.checkout.version, self.store, script)
         return self._edited[key]
 
-    def signature(self, settings: ExternalSettings, kind: str, method: str) -> dict[str, Any]:
+    def signature(self, settings: ExternalSettings) -> dict[str, Any]:
+        """Return the parameters that the model takes under its binding."""
+        assert settings.binding is not None
+        return self.signature_as(settings, settings.binding.kind, settings.binding.method)
+
+    def signature_as(self, settings: ExternalSettings, kind: str, method: str) -> dict[str, Any]:
         """Return the parameters that the model takes if it is run in this way."""
         key = kind, method, settings.parameter_file, settings.templates
         if key not in self._signatures:
@@ -167,9 +172,7 @@ class Host:
         if id(settings) not in self._calls:
             if len(self._calls) >= MAX_CALLS:
                 self._calls.clear()
-            assert settings.binding is not None
-            signature = self.signature(settings, settings.binding.kind, settings.binding.method)
-            call = call_of(settings, signature, self.description.get("words", []))
+            call = call_of(settings, self.signature(settings), self.description.get("words", []))
             self._calls[id(settings)] = settings, call
         return self._calls[id(settings)][1]
 

@@ -42,7 +42,7 @@ class ExternalProvenance(Provenance):
 
     def can_debug(self, settings: Any) -> bool:
         """Return whether the model runs in Python."""
-        return settings.binding is not None and settings.binding.kind not in ("command", "program")
+        return settings.binding is not None and settings.binding.is_python
 
     def source_of(self, workspace: Path | None, config: Stored) -> Source:
         """Return the user's program, with the commit of its project."""

@@ -44,9 +44,8 @@ def rehearse(
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
     notes = [*_model_notes(settings), *_run_notes(one.results, one.details, _seed_note(one, other))]
-    is_isolated = binding_of(settings).kind not in ("command", "program")
     would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
-    if would_pay and is_isolated and settings.isolation is None:
+    if would_pay and binding_of(settings).is_python and settings.isolation is None:
         obstacle = description["obstacle_to_fork"]
         why = f"each run starts a new interpreter, as {obstacle}. " if obstacle else ""
         notes.append(
@@ -69,7 +68,7 @@ def notes_without_rehearsal(
 
 def _model_notes(settings: ExternalSettings) -> list[Note]:
     binding = binding_of(settings)
-    signature = host_of(settings).signature(settings, binding.kind, binding.method)
+    signature = host_of(settings).signature(settings)
     parameters = [
         f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]

@@ -66,8 +66,7 @@ def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -
     if not files.originals:
         return {}
     seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
-    binding = binding_of(settings)
-    of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
+    of_files = host.signature(settings).get("of_files", ())
     arguments = [path for path in seeds if path.partition(".")[0] not in of_files]
     return files.contents(host.call(settings).parameters, settings.parameters, seeds, arguments)
 
@@ -75,7 +74,7 @@ def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -
 def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
     """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
     binding, seeds = binding_of(settings), seeds_of(settings, replicate)
-    of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
+    of_files = host.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
         "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},

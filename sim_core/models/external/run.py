@@ -344,9 +344,7 @@ class ExternalRun(SeparateProcess):
         seed = self._binding.seed_parameter
         if seed and "'int' object has no attribute" in error:
             yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
-        if self._seed >= 2**31 and (
-            self._binding.kind in ("command", "program") or "Overflow" in error
-        ):
+        if self._seed >= 2**31 and (not self._binding.is_python or "Overflow" in error):
             yield "If the seed is too large for the model, as for R or Java, set seed_type=int31"
         if "'dict' object has no attribute" in error:
             yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"

@@ -46,7 +46,7 @@ def detected(
     """
     description = described(host)
     kind, method, trial = _way_of(settings, host, experiment)
-    signature = host.signature(settings, kind, method)
+    signature = host.signature_as(settings, kind, method)
     seeds = SeedGuess(settings, signature, description.get("seed_words", []))
     parameters = recorded(settings, signature, kind, [*filter(None, [seeds.first]), *seeds.further])
     steps = _steps(settings, parameters, kind, method, has_steps=has_steps)

@@ -90,7 +90,7 @@ class Subject:
         settings = self.runs[0].config
         assert isinstance(settings, ExternalSettings)
         binding = binding_of(settings)
-        defaults = self.host.signature(settings, binding.kind, binding.method).get("parameters", {})
+        defaults = self.host.signature(settings).get("parameters", {})
         given = {k: v for k, v in settings.parameters.items() if (k, v) not in defaults.items()}
         given |= {"steps": settings.simulation.steps} if binding.is_stepwise else {}
         words = (f"{key}={shortened(str(value), 60)}" for key, value in flatten(given).items())
@@ -104,7 +104,7 @@ class Subject:
     @property
     def is_python(self) -> bool:
         """Whether profilers can look inside it."""
-        return binding_of(self.settings).kind not in ("command", "program")
+        return binding_of(self.settings).is_python
 
     @property
     def shares_process(self) -> bool:

@@ -56,10 +56,10 @@ class MainFunction:
         yield from self._run()
 
     def _preparation(self) -> Lines:
-        if binding_of(self.settings).kind in ("command", "program"):
-            yield from ["use_this_python()"] if self.settings.python else []
-        else:
+        if binding_of(self.settings).is_python:
             yield from self._load_and_seed()
+        elif self.settings.python:
+            yield "use_this_python()"
         if file := self.settings.collect.file:
             yield f"pattern = os.path.join(glob.escape(os.getcwd()), {file!r})"
             yield "before = files_like(pattern)"

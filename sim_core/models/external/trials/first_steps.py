@@ -61,7 +61,7 @@ def trial_of(
     settings = settings.model_copy(
         update={"binding": draft, "parameters": _with_factors(settings.parameters, experiment)}
     )
-    if missing(host.call(settings), draft, host.signature(settings, draft.kind, draft.method)):
+    if missing(host.call(settings), draft, host.signature(settings)):
         return Trial(failure="it needs parameters")
     key = content_hash([settings.parameters, settings.classes])
     if key not in tried and len(tried) < MAX_TRIALS:
