@@ -246,7 +246,7 @@ class External(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> list[Note]:
         """Execute a few full runs, and check the seed."""
-        return rehearse(settings, described(host_of(settings)), seed, after_step)
+        return rehearse(settings, seed, after_step)
 
     def notes_without_rehearsal(
         self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]

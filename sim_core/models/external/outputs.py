@@ -219,7 +219,7 @@ class RunFolder:
         """Return the changed files that the model keeps open to append to, as it would a log."""
         if not (changes and is_lasting):
             return set()
-        return self._host.appending() & set(map(str, changes))
+        return self._host.answering.appending() & set(map(str, changes))
 
     def _take_contents(self, found: Mapping[Output, Path], collected: Collected) -> None:
         """Read the small outputs. Move the others aside, so that they outlast a reset of the copy."""

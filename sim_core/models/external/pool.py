@@ -163,10 +163,6 @@ class Host:
             self._signatures[key] = signature_of(self.description, kind, method, files)
         return self._signatures[key]
 
-    def appending(self) -> set[str]:
-        """Return the files that the model has open to append."""
-        return set() if self._process is None else self._process.appending()
-
     def call(self, settings: ExternalSettings) -> Call:
         """Return what the model is given. The replicates of a point share their settings."""
         if id(settings) not in self._calls:

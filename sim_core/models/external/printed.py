@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOu
 class PrintedOutput:
     """A file that takes standard output and error, and outlasts the process. Thread-safe."""
 
-    def __init__(self, without_secrets: Callable[[str], str] = str) -> None:
+    def __init__(self, without_secrets: Callable[[str], str]) -> None:
         self._without_secrets = without_secrets
         file = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with this object
         weakref.finalize(self, file.close)

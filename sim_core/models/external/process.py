@@ -61,10 +61,10 @@ class ModelProcess:
         self,
         python: str | None,
         program: str,
-        cwd: Path | None = None,
-        variables: dict[str, str] | None = None,
-        own_folder: Path | None = None,
-        without_secrets: Callable[[str], str] = str,
+        cwd: Path,
+        variables: dict[str, str],
+        own_folder: Path,
+        without_secrets: Callable[[str], str],
     ) -> None:
         """Start the worker. Its temporary files go into `own_folder`.
 
@@ -80,7 +80,7 @@ class ModelProcess:
         (position / STEP).write_bytes(bytes(STEP_BYTES))
         (position / STACK).touch()
         self._step = step_counter(position)
-        environment = DEFAULTS | os.environ | (variables or {})
+        environment = DEFAULTS | os.environ | variables
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder, environment)
         try:
@@ -96,17 +96,17 @@ class ModelProcess:
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
         assert self._process.stdout is not None
-        copy = str(own_folder.parent) if own_folder else ""
+        copy = str(own_folder.parent)
         self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
         self._answers = select.poll()
         self._answers.register(self._process.stdout, select.POLLIN)
 
-    def _new_folder(self, parent: Path | None) -> Path:
+    def _new_folder(self, parent: Path) -> Path:
         folder = Path(tempfile.mkdtemp(dir=parent))
         weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
         return folder
 
-    def _path_with(self, python: str, parent: Path | None, environment: dict[str, str]) -> str:
+    def _path_with(self, python: str, parent: Path, environment: dict[str, str]) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
         folder, found = self._new_folder(parent), Path(shutil.which(python) or python).absolute()
         for name in ("python", "python3"):  # a link would lose the virtual environment

@@ -15,11 +15,10 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
 )
 from quorumlab.sim_core.models.external.binding_words import binding_lines
-from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.messages import Description
 from quorumlab.sim_core.text.doubts import from_stored
 
 TINY_SECONDS = 0.02
@@ -27,12 +26,10 @@ TINY_SECONDS = 0.02
 
 
 def rehearse(
-    settings: ExternalSettings,
-    description: Description,
-    seed: int,
-    after_step: Callable[[int], None],
+    settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
 ) -> list[Note]:
     """Execute runs with two seeds, and repeat one of them in a fresh interpreter."""
+    description = described(host_of(settings))
 
     def run(seed: int, *, is_checked: bool) -> Progress:
         options = ExecutionOptions(is_checked=is_checked)

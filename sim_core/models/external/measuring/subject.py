@@ -202,7 +202,8 @@ class Subject:
         if (number := number % len(self.runs)) not in self._scripts:
             (settings, replicate), first = self._run(number), self.first_results
             mesa_seed = likely_mesa_seed(settings, replicate, self.host)
-            found = Found(_own_names(first), first.details.get("source"), mesa_seed)
+            names = [own_name(name) for name in first.results]
+            found = Found(names, first.details.get("source"), mesa_seed)
             request, steps = self.request(number), settings.simulation.steps
             spelled = spelling(request, self._ask)
             main = MeasuredMain(settings, self.host, request, spelled, found, steps)
@@ -235,7 +236,3 @@ class Subject:
     def _failure(self, reason: str) -> ModelFailed:
         who = " ".join(filter(None, [self.name, "fails", self.version_name]))
         return ModelFailed(f"{who}: {reason}")
-
-
-def _own_names(progress: Progress) -> list[str]:
-    return [own_name(name) for name in progress.results]

@@ -33,7 +33,7 @@ def find_constants(source: str, name: str) -> list[Values]:
 
     An entry has:
         path: the name, after that of its class.
-        spans, lines: where its values are. Spans count characters.
+        spans: where its values are, in characters.
         literal: the repr of the value, or None if it is computed.
         conflict: why setting it might have no effect, or None.
         is_updated: whether the script goes on to change it, so that it is an initial value.
@@ -145,7 +145,6 @@ def _entry(path: Path, sites: list[Site], assignments: list[Assignment], parsed:
         "path": list(path),
         "spans": sorted(parsed.span(site.value) for site in sites),
         "literal": literals[0],
-        "lines": sorted(site.value.lineno for site in sites),
         "conflict": conflict,
         "is_updated": any(each.is_update for each in others) or bool(items and not is_dictionary),
         "item_conflicts": [

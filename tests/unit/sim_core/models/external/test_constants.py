@@ -90,7 +90,7 @@ def test_other_scopes_do_not_matter(other):
 )
 def test_initial_values(other):
     found = constants(f"a = 990\n{other}")["a"]
-    assert (found["conflict"], found["is_updated"], found["lines"]) == (None, True, [1])
+    assert (found["conflict"], found["is_updated"], len(found["spans"])) == (None, True, 1)
 
 
 def test_a_repeated_literal_is_one_constant():
