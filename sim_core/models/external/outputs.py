@@ -106,10 +106,8 @@ class RunFolder:
         """Note the inputs so far, and where the run's own part of each appended file begins."""
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
-        self._note_use(opened, self._checkout.read_files())
-        self.manifest |= self._inputs.manifest(
-            opened, (), self._may_have_used, partial(self._may_have_read, opened)
-        )
+        self._note_use(opened)
+        self._note_inputs(opened, ())
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
             self.beginnings.setdefault(os.path.relpath(path, self._checkout.cwd), first)
@@ -129,7 +127,7 @@ class RunFolder:
         """
         checkout = self._checkout
         opened = opened.with_targets(checkout)
-        self._note_use(opened, checkout.read_files())
+        self._note_use(opened)
         changes = checkout.changes()
         self._host.is_clean = checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):
@@ -146,9 +144,7 @@ class RunFolder:
         self.delivered = {name: path.stat().st_size for name, path in appended.items()}
         checkout.held |= {path for path in appended.values() if str(path) in held}
         written = [path for output, path in found.items() if output.kind != "folder"]
-        self.manifest |= self._inputs.manifest(
-            opened, written, self._may_have_used, partial(self._may_have_read, opened)
-        )
+        self._note_inputs(opened, written)
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
         collected.warnings += missed_outputs(checkout, opened)
         collected.warnings += collisions(checkout, opened, self._began_ns)
@@ -185,9 +181,15 @@ class RunFolder:
         )
         return sorted(str(self._checkout.original(path)) for path in shared)
 
-    def _note_use(self, opened: Opened, read: frozenset[str]) -> None:
+    def _note_inputs(self, opened: Opened, written: Sequence[Path]) -> None:
+        may_have_read = partial(self._may_have_read, opened)
+        self.manifest |= self._inputs.manifest(opened, written, self._may_have_used, may_have_read)
+
+    def _note_use(self, opened: Opened) -> None:
         events = None if self._earlier is None else opened.used
-        self.used = self._usage.record(events, read, self._earlier or NOTHING)
+        self.used = self._usage.record(
+            events, self._checkout.read_files(), self._earlier or NOTHING
+        )
 
     def _may_have_used(self, name: str) -> bool:
         use = Use.of(self.used)

@@ -13,9 +13,11 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, Experiment
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.stored_use import (
+    CODE,
+    PROGRAM,
     codes_of,
     has_runs_of_other_files,
     records_of,
@@ -128,7 +130,7 @@ def changed_inputs(
     manifests = (
         select(cast(SUMMARIES.c.details["inputs"], Text))
         .join(RUNS, RUNS.c.id == SUMMARIES.c.run)
-        .where(RUNS.c.config["code"].as_string() == code)
+        .where(code == CODE)
         .distinct()
     )
     if experiment is not None:
@@ -146,13 +148,9 @@ def horizons_in_keys(version: Version, program: str) -> set[int]:
 
     Releases before 0.4.0 kept the runs of a class that ignores its seed apart in this way.
     """
-    if not Workspace(version.workspace).has_ledger:
-        return set()
-    with opened(version.workspace) as (_, ledger):
-        own = [each for each in ledger.experiments() if each.config.get("code") == version.code]
     return {
         point["simulation"]["steps"]
-        for each in own
+        for each in _experiments_of(version)
         for point in (each.config | stored["settings"] for stored in each.points)
         if name_of(point["program"]) == program
         and point.get("extendable") is False
@@ -162,17 +160,21 @@ def horizons_in_keys(version: Version, program: str) -> set[int]:
 
 def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:
     """Return the trials that experiments with this code and this model have stored."""
-    if not Workspace(version.workspace).has_ledger:
-        return []
-    with opened(version.workspace) as (_, ledger):
-        configs = [each.config for each in ledger.experiments()]
-    own = (c for c in configs if c.get("code") == version.code and name_of(c["program"]) == program)
+    configs = (each.config for each in _experiments_of(version))
+    own = (config for config in configs if name_of(config["program"]) == program)
     return [trial for config in own if (trial := (config.get("binding") or {}).get("trial"))]
 
 
+def _experiments_of(version: Version) -> list[Experiment]:
+    if not Workspace(version.workspace).has_ledger:
+        return []
+    with opened(version.workspace) as (_, ledger):
+        return [each for each in ledger.experiments() if each.config.get("code") == version.code]
+
+
 def _has_runs(ledger: Ledger, code: str, program: str | None = None) -> bool:
-    runs = select(RUNS.c.id).where(RUNS.c.config["code"].as_string() == code).limit(1)
+    runs = select(RUNS.c.id).where(code == CODE).limit(1)
     if program is not None:
-        runs = runs.where(RUNS.c.config["program"].as_string() == program)
+        runs = runs.where(program == PROGRAM)
     with ledger.reading() as connection:
         return connection.execute(runs).first() is not None

@@ -66,8 +66,8 @@ def detected(
         kind=kind,
         method=method,
         names=signature.get("names", ()),
-        guessed=tuple(name for name, is_guessed in guessed.items() if is_guessed),
-        corrections=tuple(name for name, is_so in corrections.items() if is_so),
+        guessed=_true_keys(guessed),
+        corrections=_true_keys(corrections),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
         can_end=kind == "agentpy" and not method and description["can_end"],
@@ -183,15 +183,16 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
             "own_way": own_way,
             "if_untried": own_way
             and f"The model's own {own_way}() is not used, and was not tried. {own_way_advice(settings.program, own_way)}",
-            "guessed": (*binding.guessed, *(name for name, is_so in guessed.items() if is_so)),
-            "corrections": (
-                *binding.corrections,
-                *(name for name, is_so in corrections.items() if is_so),
-            ),
+            "guessed": binding.guessed + _true_keys(guessed),
+            "corrections": binding.corrections + _true_keys(corrections),
             **warning_fields([*binding.doubts, *doubts]),
             "trial": trial,
         }
     )
+
+
+def _true_keys(conditions: Mapping[str, object]) -> tuple[str, ...]:
+    return tuple(name for name, is_so in conditions.items() if is_so)
 
 
 def _may_name_arrays(settings: ExternalSettings, host: Host) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import difflib
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
@@ -18,13 +18,12 @@ from quorumlab.sim_core.models.external.request import (
     prepared_request,
 )
 from quorumlab.sim_core.models.external.script.assembly import assembled, taken_names
-from quorumlab.sim_core.models.external.script.main_function import Found, MainFunction
+from quorumlab.sim_core.models.external.script.main_function import Found, Lines, MainFunction
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.models.external.worker.protocol import Values
 
-Lines = Iterator[str]
 TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
 SEARCH_PATHS = ("PATH", "PYTHONPATH")
 HEADING = '''"""Repeat one run without quorumlab. The last line that it prints has the run's numbers, as JSON.
