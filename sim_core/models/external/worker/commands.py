@@ -27,9 +27,9 @@ from .gathering import gathered
 from .libraries import copy, library_versions
 from .messages import Description, Request, Response
 from .program_lines import Line, read_line, request_line
-from .protocol import MAX_LINE_BYTES, Unusable, Values, doubt
+from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .reading.report import Report
-from .reading.text import MAX_BYTES, ResultFile, parse_printed
+from .reading.text import MAX_BYTES, OUTPUT_CUT, ResultFile, parse_printed
 
 if TYPE_CHECKING:
     from io import BufferedReader
@@ -171,9 +171,7 @@ def _run(command: str, variables: dict[str, str], report: Report) -> str:
     text = b"".join(chunks).decode(errors="replace")
     if kept == size:
         return text
-    report.warn(
-        doubt("output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
-    )
+    report.warn(OUTPUT_CUT)
     return text.partition("\n")[2]
 
 

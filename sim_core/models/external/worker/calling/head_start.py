@@ -18,7 +18,7 @@ from .. import opened
 from ..libraries import copy, is_library
 from ..messages import Response
 from ..protocol import Unusable
-from .loading import import_root
+from .loading import import_root, loaded_files
 
 HEAD_START = "QUORUMLAB_HEAD_START"
 """Variable that asks for the pause."""
@@ -36,7 +36,9 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     root, statements, read = import_root(file), list(_first_imports(file)), opened.report()["read"]
     of_packages = {each for each in sys.path if not each.startswith(copy()["top"])}
     exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 # nosec B102 - the model's own imports
-    inputs = of_packages | _loaded_files() | (opened.report()["read"].keys() - read.keys())
+    inputs = (
+        of_packages | {*loaded_files().values()} | (opened.report()["read"].keys() - read.keys())
+    )
     inputs = {path for path in inputs if not path.startswith(("/proc/", "/sys/"))}
     has_moved = Path.cwd() != folder
     reply({"done": True, "isolation_seconds": time.time() - began})
@@ -64,11 +66,6 @@ def _first_imports(file: Path) -> Iterator[str]:
             if not all(is_library(module.partition(".")[0]) for module in modules):
                 return
             yield ast.unparse(node)
-
-
-def _loaded_files() -> set[str]:
-    files = {getattr(each, "__dict__", {}).get("__file__") for each in list(sys.modules.values())}
-    return set(filter(None, files))
 
 
 def _last_change(paths: set[str]) -> float:

@@ -75,8 +75,7 @@ def items_of(node: ast.AST) -> dict[Any, ast.expr] | None:
     """Return the keys of a dictionary with the nodes of their values, or None for other nodes."""
     if isinstance(node, ast.Dict):
         return {value_of(key): value for key, value in zip(node.keys, node.values)}
-    is_dict = isinstance(node, ast.Call) and getattr(node.func, "id", "") == "dict"
-    if is_dict and isinstance(node, ast.Call) and not node.args:
+    if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "dict" and not node.args:
         items = {each.arg: each.value for each in node.keywords}
         return None if None in items else items
     return None

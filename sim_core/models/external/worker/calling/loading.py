@@ -122,16 +122,20 @@ def find(module: Any, name: str) -> Any:
     return found
 
 
+def loaded_files() -> dict[str, str]:
+    """Return the file of each loaded module that has one, by the module's name."""
+    files = {n: getattr(m, "__dict__", {}).get("__file__") for n, m in list(sys.modules.items())}
+    return {name: file for name, file in files.items() if file}
+
+
 def own_modules(module_name: str) -> dict[str, str]:
     """Return the files of the model's loaded modules by name. An installed model has its folder."""
     main = getattr(sys.modules[module_name], "__file__", None) or module_name
     beside = f"{Path(main).parent}/" if "." in module_name else main
-    files = {n: getattr(m, "__dict__", {}).get("__file__") for n, m in list(sys.modules.items())}
     return {
         name: file
-        for name, file in files.items()
-        if file
-        and file.endswith(".py")
+        for name, file in loaded_files().items()
+        if file.endswith(".py")
         and (is_own_file(file) or file.startswith(beside))
         and not file.startswith(WORKER)
     }

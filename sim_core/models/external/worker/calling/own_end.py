@@ -15,6 +15,7 @@ from typing import Any
 
 from ..hooks import is_from
 from ..protocol import is_own_file
+from .loading import loaded_files
 from .source import syntax_trees
 
 FLAG = "running"
@@ -46,8 +47,7 @@ def _files_of(classes: Iterable[type]) -> Iterator[str]:
         for name in names
         if name.partition(".")[0] not in ("mesa", "mesa_geo", "agentpy") or ".examples" in name
     )
-    for name, module in list(sys.modules.items()):
-        file = getattr(module, "__dict__", {}).get("__file__") or ""
+    for name, file in loaded_files().items():
         is_of_model = is_own_file(file) or f"{name}.".startswith(packages)
         if file.endswith(".py") and is_of_model and Path(file).is_file():
             yield file

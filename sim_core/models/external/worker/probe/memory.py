@@ -12,6 +12,7 @@ from collections import Counter
 from types import FrameType
 from typing import NamedTuple
 
+from ..hooks import counters_of_mesa
 from ..protocol import WORKER, Values, is_own_file
 from .clock import Instrument
 
@@ -93,7 +94,7 @@ class Memory(Instrument):
             halfway, key=lambda each: abs(each.seconds - last.seconds / 2), default=None
         )
         peak = max(self._snapshots, key=lambda each: each.size)
-        _let_mesa_forget()
+        counters_of_mesa().clear()  # the models that Mesa keeps there are no leak of the user's
         gc.collect()
         moments = {"middle": middle, "peak": peak, "end": last, "after": self._snapshot()}
         tracemalloc.stop()
@@ -129,12 +130,6 @@ def _stacks() -> dict[Stack, int]:
         ):
             found[stack] = statistic.size
     return found
-
-
-def _let_mesa_forget() -> None:
-    """Mesa 3.3 keeps every model for good, to number its agents. That is no leak of the user's."""
-    agent = getattr(sys.modules.get("mesa"), "Agent", None)
-    getattr(agent, "_ids", {}).clear()
 
 
 def _objects_by_type() -> Counter[str]:

@@ -68,19 +68,17 @@ def _table_name(path: str) -> str:
 def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
     """Return the attributes of members at a moment of our choice, without an effect on the run."""
     members: dict[str, Block] = {}
-    for name in (name for name in names if "." in name):
-        # A mean of nothing may fail early on. What still fails after a step is reported then.
-        with suppress(Exception), undisturbed(model):
-            named_attributes(model, [name], members=members)
+    values_now(model, [name for name in names if "." in name], members)
     return members
 
 
-def values_now(model: Any, names: Sequence[str]) -> Values:
+def values_now(model: Any, names: Sequence[str], members: dict[str, Block] | None = None) -> Values:
     """Return the attributes that exist at a moment of our choice, as `members_now` does."""
     values: Values = {}
     for name in names:
+        # A mean of nothing may fail early on. What still fails after a step is reported then.
         with suppress(Exception), undisturbed(model):
-            values.update(named_attributes(model, [name]))
+            values.update(named_attributes(model, [name], members=members))
     return values
 
 

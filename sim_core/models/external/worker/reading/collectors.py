@@ -34,14 +34,13 @@ def collectors_of(model: Any) -> Values:
     found: dict[int, tuple[str, Any]] = {}
     usual = {"datacollector": attribute_of(model, "datacollector")}
     for name, value in {**usual, **attribute_of(model, "__dict__", {})}.items():
-        if type(value) in WITHOUT_ATTRIBUTES and (
-            type(value) not in (dict, list) or "collector" not in name.lower()
-        ):
-            continue  # asking them would raise an error, in every step
-        parts = [(name, value)]
         if type(value) in (dict, list) and "collector" in name.lower():
             pairs = value.items() if isinstance(value, dict) else enumerate(value)
             parts = [(f"{name}.{key}", part) for key, part in pairs]
+        elif type(value) in WITHOUT_ATTRIBUTES:
+            continue  # asking them would raise an error, in every step
+        else:
+            parts = [(name, value)]
         for label, part in parts:
             if "model_vars" in attribute_of(part, "__dict__", ()):
                 found.setdefault(id(part), (label, part))

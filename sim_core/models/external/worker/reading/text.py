@@ -25,6 +25,9 @@ Patterns = Optional[Mapping[str, str]]
 """The setting `collect.patterns`."""
 MAX_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
+OUTPUT_CUT = doubt(
+    "output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read."
+)
 MAX_LINE = 1_000
 SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
@@ -61,12 +64,7 @@ def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns
     first = max(start if start <= size else 0, size - MAX_BYTES)
     text = os.pread(descriptor, size - first, first).decode(errors="replace")
     if first != start:
-        report.warn(
-            doubt(
-                "output-cut",
-                f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.",
-            )
-        )
+        report.warn(OUTPUT_CUT)
         text = text.partition("\n")[2]
     return parse_printed(text, report, patterns)
 
