@@ -226,7 +226,7 @@ class External(
         described(host)
         settings = with_binding(settings, host)
         binding = binding_of(settings)
-        signature = host.signature(settings, binding.kind, binding.method)
+        signature = host.signature(settings)
         if names := missing(host.call(settings), binding, signature):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             text = f"{name_of(settings.program)} needs values: {assignments}"
@@ -246,7 +246,7 @@ class External(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> list[Note]:
         """Execute a few full runs, and check the seed."""
-        return rehearse(settings, described(host_of(settings)), seed, after_step)
+        return rehearse(settings, seed, after_step)
 
     def notes_without_rehearsal(
         self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]

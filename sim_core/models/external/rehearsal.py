@@ -15,11 +15,10 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
 )
 from quorumlab.sim_core.models.external.binding_words import binding_lines
-from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.messages import Description
 from quorumlab.sim_core.text.doubts import from_stored
 
 TINY_SECONDS = 0.02
@@ -27,12 +26,10 @@ TINY_SECONDS = 0.02
 
 
 def rehearse(
-    settings: ExternalSettings,
-    description: Description,
-    seed: int,
-    after_step: Callable[[int], None],
+    settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
 ) -> list[Note]:
     """Execute runs with two seeds, and repeat one of them in a fresh interpreter."""
+    description = described(host_of(settings))
 
     def run(seed: int, *, is_checked: bool) -> Progress:
         options = ExecutionOptions(is_checked=is_checked)
@@ -44,9 +41,8 @@ def rehearse(
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
     notes = [*_model_notes(settings), *_run_notes(one.results, one.details, _seed_note(one, other))]
-    is_isolated = binding_of(settings).kind not in ("command", "program")
     would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
-    if would_pay and is_isolated and settings.isolation is None:
+    if would_pay and binding_of(settings).is_python and settings.isolation is None:
         obstacle = description["obstacle_to_fork"]
         why = f"each run starts a new interpreter, as {obstacle}. " if obstacle else ""
         notes.append(
@@ -69,7 +65,7 @@ def notes_without_rehearsal(
 
 def _model_notes(settings: ExternalSettings) -> list[Note]:
     binding = binding_of(settings)
-    signature = host_of(settings).signature(settings, binding.kind, binding.method)
+    signature = host_of(settings).signature(settings)
     parameters = [
         f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]
