@@ -173,9 +173,8 @@ def test_image_is_built_and_pushed(shell: Shell, commands: str) -> None:
 def test_ray_cluster_runs_a_study(shell: Shell, commands: str) -> None:
     """The nodes stay in the foreground, so that the test stops only its own processes."""
     text = commands.replace("HEAD", "127.0.0.1").replace("6379", str(free_port()))
-    export, head, node, run = (line.partition("#")[0] for line in text.splitlines())
-    exported = shell.run(f"{export}; env | grep ^RAY_").split()
-    shell.environment |= PATIENT | dict(line.split("=") for line in exported)
+    head, node, run = (line.partition("#")[0] for line in text.splitlines())
+    shell.environment |= PATIENT | {"RAY_AUTH_TOKEN_PATH": str(shell.folder / "token")}
     started = "grep 'Ray runtime started'"
     with tempfile.TemporaryDirectory() as short:
         shell.environment |= {"RAY_TMPDIR": short, "PYTHONUNBUFFERED": "1"}

@@ -84,7 +84,7 @@ def test_own_run_with_other_numbers_is_named_with_both_and_can_be_chosen(name, d
     )
     assert ran("--model", f"m.py:{name}").warnings == [warning], "also if all runs are reused"
     for method, expected in (("run", own), ("step", stepped)):
-        assert f"m.py:{name}.{method}" in warning
+        assert f" {name}.{method} " in warning
         found = ran("--model", f"m.py:{name}.{method}")
         assert found.values("total") == pytest.approx(expected)
         assert found.warnings == []
