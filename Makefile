@@ -25,11 +25,11 @@ help:  ## show this list
 setup: $(READY)  ## create .venv with every locked package (PYTHON=3.12 chooses its Python)
 setup-dev: $(READY_DEV)
 
-$(READY): requirements.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh
+$(READY): requirements.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock
 	@touch $@
 
-$(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh
+$(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.lock pyproject.toml deployments/setup.sh deployments/ray/quorumlab.sbatch
 	@deployments/setup.sh requirements.lock requirements-dev.lock
 	@touch $(READY) $@
 

@@ -227,7 +227,7 @@ def conf_default(values: Any, name: str, field: Schema) -> str:
         return f"`{str(value).lower()}`" if value is not None else "`null`"
     if isinstance(value, float):
         return f"`{value:g}`"
-    return f"`{value}`"
+    return f"`{value}`" if value != "" else "empty"
 
 
 def allowed(field: Schema, default: str = "", meaning: str = "") -> str:

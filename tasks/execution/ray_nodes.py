@@ -44,7 +44,7 @@ class UsableNodes:
         with self._lock:
             new = {node["NodeID"] for node in self() if node["NodeID"].startswith(start)}
             self._refused |= new
-            if not (self._refused and sizes_of(self())):
+            if not self._refused or (new and not sizes_of(self())):
                 raise error
         if new:
             self._warn(f"{error}. The other nodes go on without it")

@@ -38,25 +38,21 @@ def test_sweep_survives_a_cut_link_two_time_limits_and_a_killed_node(slurm):
     def says(text, times=1):
         slurm.wait(job, lambda: slurm.output(job).count(text) >= times)
 
-    herd = Herd(slurm, 2000)
+    herd = Herd(slurm, 3000)
     study = f"-m {herd.arguments} parameters.need=1,2 experiment.replicates=1 experiment.name=herd"
-    job = slurm.submit(f"run {study} executor=slurm executor.sbatch='--nodes=2 --time=60'")
+    job = slurm.submit(f"run {study} executor=slurm executor.sbatch='--nodes=2 --time=6'")
     advance("node2")
     slurm.cut_link("node2")
     says("node2 has left")
     slurm.restore_link("node2")
     advance("node2")
-    slurm.warn_of_the_limit(job)
     says("queues itself again")
     advance("node2")
     slurm.kill("node2")
     slurm.set_node("node2", "DOWN")
     says("node2 has left", 2)
     advance("n1")
-    minutes = int(slurm.facts(job)["RunTime"].split(":")[1]) + 2
-    slurm.login(f"scontrol update JobId={job} TimeLimit={minutes}")
     says("queues itself again", 2)
-    slurm.login(f"scontrol update JobId={job} TimeLimit=60", user=0)
     herd.hurry()
     slurm.expect_end(job)
     for file in herd.expect_as_by_hand("herd"):

@@ -23,7 +23,7 @@ sys.exit("no model has shown it")
 """
 DELIVERY, WORKER = "versions/delivery.py", "models/external/worker"
 FAULTS = {
-    "twin streams": (f"{WORKER}/seeds.py", "if is_plain or self._is_shared", "if True"),
+    "twin streams": (f"{WORKER}/calling/seeds.py", "if is_plain or self._is_shared", "if True"),
     "deleted outside the project": (
         "versions/checkout.py",
         "now = stamp_of(path)",
