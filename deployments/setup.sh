@@ -3,6 +3,10 @@
 # Uses the first of Python 3.13, 3.12, 3.11 and 3.14 that runs here (or PYTHON); if there is none, uv downloads one.
 set -eu
 
+if [ "$(uname -sm)" = "Darwin x86_64" ]; then
+    echo "make: Ray and Numba have no packages for Intel Macs. Use Apple silicon (without Rosetta) or Linux" >&2
+    exit 3
+fi
 uv=$(command -v uv || echo .uv/bin/uv)
 if ! "$uv" --version >/dev/null 2>&1; then
     echo "set-up 1/4: uv, which installs packages"

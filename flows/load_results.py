@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
@@ -45,9 +46,9 @@ def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
     if workspace is not None or Workspace(folder).has_ledger:
         with opened(folder) as (_, ledger):
             for each in ledger.experiments():
-                runs, model = ledger.runs_of(each.name), source_of(each, folder).short_name
+                runs, model = run_counts(ledger, each.name), source_of(each, folder).short_name
                 about = each.name, str(state_of(ledger, each)), model, swept_in(each)
-                counts = len(each.points), len(runs), sum(run.is_finished for run in runs)
+                counts = len(each.points), runs.runs, runs.finished
                 rows.append((*about, *counts, datetime.fromtimestamp(int(each.updated_at), UTC)))
     return pd.DataFrame(rows, columns=COLUMNS)
 

@@ -47,13 +47,15 @@ def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
     )
     first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
     free = shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
-    if kept > free and (first.is_chosen or not first.may_end_early):
+    copies = 1 + _n_checkpoints(config, runs[0].spec)
+    also, room = " with their checkpoints" * (copies > 1), free / copies
+    if kept > room and (first.is_chosen or not first.may_end_early):
         advice = "Run fewer replicates or steps, or choose a workspace on a larger disk"
-        if least < free:
-            every = math.ceil(2 * whole / (free - least)) if 4 * least < free else -1
+        if least < room:
+            every = math.ceil(2 * whole / (room - least)) if 4 * least < room else -1
             advice += f". Or keep fewer steps, as with collect.every={every}"
         raise ConfigurationError(
-            f"the tables of {len(runs):,} runs would take about {decimal(kept)}, but {place} has "
+            f"the tables of {len(runs):,} runs would take about {decimal(copies * kept)}{also}, but {place} has "
             f"{decimal(free)} free",
             key="collect.every",
             advice=advice,
@@ -72,8 +74,15 @@ def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
             f"{decimal(whole)} in the new runs; for that, set collect.every=1"
         )
     if first.is_chosen or kept > NOTABLE_BYTES:
-        return f"about {decimal(kept)}, of {decimal(free)} that are free"
+        return f"about {decimal(copies * kept)}{also}, of {decimal(free)} that are free"
     return ""
+
+
+def _n_checkpoints(config: ExperimentConfig, spec: RunSpec) -> int:
+    """Return how many a run is sure to keep. Each holds its tables again."""
+    if spec.times_checkpoints or getattr(config, "checkpoints", None) is False:
+        return 0
+    return min(2, math.ceil(spec.steps / spec.checkpoint_every))
 
 
 def _sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:

@@ -41,6 +41,7 @@ from quorumlab.sim_core.ledger.retention import (
     size_of,
 )
 from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.shorter_tables import delete_shorter_tables, sizes_of_shorter_tables
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import stored_model
@@ -169,10 +170,17 @@ def find_removals(
             folder.remove(name)
 
     garbage = [folder.folder / name for name in find_garbage(ledger, folder)]
+    shorter = sizes_of_shorter_tables(ledger)
     finished = "older checkpoints of finished runs"
     found = [
         _file_removal("checkpoints without a row in the ledger", garbage),
         Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
+        Removal(
+            "tables from before an extension",
+            len(shorter),
+            sum(shorter),
+            partial(delete_shorter_tables, ledger),
+        ),
         _unused_attempts(workspace, ledger, note),
         _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),

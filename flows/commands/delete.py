@@ -22,8 +22,10 @@ from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.deletion import (
+    attempts_of,
     delete_experiment,
     footprint,
+    forget_attempts,
     revoke_claims,
 )
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, remove_lock_files
@@ -131,8 +133,10 @@ def delete_parts(
     checkpoints = CheckpointFolder(workspace.checkpoints)
     remove_garbage(ledger, checkpoints, name)
     remove = partial(remove_files, workspace.folder, note=partial(print_note, console))
+    runs = [] if is_at_work(ledger.engine, name) else attempts_of(ledger, name)
     for file in delete_experiment(ledger, name, remove):
         checkpoints.remove(file)
+    forget_attempts(ledger, runs)
     for removal in database_removals(ledger):
         removal.remove()
     remove_lock_files(ledger.engine, name)

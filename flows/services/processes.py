@@ -40,7 +40,7 @@ class Service:
     name: str
     pid: int
     began: float
-    """Start time in seconds since boot, because process ids are reused."""
+    """Its `start_time`, because process ids are reused."""
     address: str
     health: str
     log: str
@@ -65,8 +65,11 @@ class Service:
 
 
 def start_time(process: psutil.Process) -> float:
-    """Return when a process started, in seconds since boot. Setting the clock does not change it."""
-    return round(process.create_time() - psutil.boot_time(), 2)
+    """Return when a process started, in a way that setting the clock does not change.
+
+    Linux counts from the boot. macOS keeps the time itself, and moves that of the boot instead.
+    """
+    return round(process.create_time() - (0 if psutil.MACOS else psutil.boot_time()), 2)
 
 
 def read_services(folder: Path) -> list[Service]:

@@ -10,7 +10,7 @@ from rich.console import Console
 from rich.table import Table
 
 from quorumlab.sim_core.ledger.access import state_of
-from quorumlab.sim_core.ledger.resume_steps import kept_steps
+from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -60,14 +60,14 @@ def show_list(ledger: Ledger, console: Console) -> None:
 
 
 def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
-    rows, source = ledger.runs_of(experiment.name), source_of(experiment, ledger.workspace)
+    counts, source = run_counts(ledger, experiment.name), source_of(experiment, ledger.workspace)
     return (
         experiment.name,
         state_of(ledger, experiment),
         len(experiment.points),
-        len(rows),
-        sum(row.is_finished for row in rows),
-        f"{sum(kept_steps(ledger, rows).values()):,} of {sum(row.horizon for row in rows):,}",
+        counts.runs,
+        counts.finished,
+        f"{counts.kept_steps:,} of {counts.steps:,}",
         date_of(experiment),
         source.short_name,
         (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes,

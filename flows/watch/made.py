@@ -15,7 +15,6 @@ from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.errors import QuorumlabError, ServiceUnavailable
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.deletion import forget_attempts
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.text.messages import without_logins
@@ -99,9 +98,7 @@ class MadeExperiments:
 
 def _delete(made: _Made, row: Experiment, console: Console) -> None:
     with opened(made.workspace) as (workspace, ledger):
-        runs = [run.id for run in ledger.runs_of(row.name)]
         delete_parts(workspace, ledger, row.name, row, console, is_for_good=True)
-        forget_attempts(ledger, runs)
         VersionStore(made.workspace).remove(made.versions - versions_in_use(ledger))
 
 

@@ -23,6 +23,7 @@ from pathlib import Path
 from weakref import WeakValueDictionary, finalize
 
 from quorumlab.sim_core.errors import WorkspaceInUse
+from quorumlab.sim_core.machine.operating_system import boot_id
 
 MARK = re.compile(r"\.in-use-(?P<machine>\w+)-\w+-(?P<host>.+)")
 TOUCH_SECONDS, EXPIRY_SECONDS = 5.0, 60.0
@@ -149,9 +150,7 @@ def _host() -> str:
 @cache
 def _machine() -> str:
     """Return what processes share that see each other's locks."""
-    with suppress(OSError):  # only Linux has it
-        return Path("/proc/sys/kernel/random/boot_id").read_text("ascii")[:8]
-    return f"{uuid.getnode():x}"
+    return boot_id()[:8] or f"{uuid.getnode():x}"
 
 
 def _touch(path: Path, released: threading.Event) -> None:

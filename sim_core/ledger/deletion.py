@@ -90,6 +90,12 @@ def delete_experiment(
     return ledger.write(write)
 
 
+def attempts_of(ledger: Ledger, name: str) -> list[int]:
+    """Return the ids of the attempts that an experiment points to."""
+    with ledger.reading() as connection:
+        return list(connection.scalars(select(LINKS.run).where(LINKS.experiment == name)))
+
+
 def forget_attempts(ledger: Ledger, runs: Sequence[int]) -> None:
     """Delete the rows that `delete_experiment` has emptied, if each is the only attempt at its run.
 

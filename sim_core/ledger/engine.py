@@ -57,6 +57,7 @@ SLOW_QUERY_SECONDS = 1.0
 """Queries that take longer are logged with their plan: those of the dashboard should take a tenth of it."""
 MAX_REASON = 600
 """Maximum length of a quoted database message."""
+MIN_FREE_BYTES = 2**16
 MIN_SQLITE = (3, 35)
 """The first version with RETURNING."""
 CLOCK_INSTRUCTIONS = 100_000
@@ -83,6 +84,12 @@ def open_engine(
         try:
             return _open_file(path, settings, as_it_is=as_it_is)
         except (DatabaseError, UnicodeDecodeError, sqlite3.Error, OSError) as error:
+            if path.parent.is_dir() and shutil.disk_usage(path.parent).free < MIN_FREE_BYTES:
+                raise WorkspaceError(
+                    f"the disk of {path.parent} is full, and SQLite needs a little room to open the ledger",
+                    advice="Free 1 MB there, then run quorumlab clean. You can delete the workspace's logs/, "
+                    "and the plots/ and report.html of its experiments. Keep all files named ledger.db*",
+                ) from error
             raise LedgerUnreadable(place=path, reason=_reason(error)) from error
     engine = _postgres_engine(settings)
     place = engine.url.render_as_string(hide_password=True)

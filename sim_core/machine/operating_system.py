@@ -77,6 +77,11 @@ def _groups(controller: str, cgroup: Path, membership: Path) -> list[Path]:
     return [cgroup / controller / str(path).lstrip("/") for path in (own, *own.parents)]
 
 
+def boot_id() -> str:
+    """Return what identifies the running Linux kernel until its reboot. Elsewhere it is empty."""
+    return _kernel_file(Path("/proc/sys/kernel/random/boot_id"))
+
+
 def processor_name() -> str:
     """Return the model of the processor on Linux, and its architecture elsewhere."""
     found = re.search(r"model name\s*: (.+)", _kernel_file(Path("/proc/cpuinfo")))

@@ -11,6 +11,7 @@ import psutil
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.machine.operating_system import boot_id
 
 RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
@@ -35,7 +36,7 @@ class SharedRay:
 
     def write(self) -> None:
         """Tell later commands."""
-        record = {"address": self.address, "trouble": self.trouble}
+        record = {"address": self.address, "trouble": self.trouble, "boot": boot_id()}
         write_whole(
             self.workspace / RAY_RECORD, json.dumps(record | {"for": _place(self.workspace)})
         )
@@ -57,7 +58,9 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
     file = workspace.expanduser() / RAY_RECORD
     try:
         record = json.loads(file.read_bytes())
-        if record["for"] != _place(file.parent) or file.stat().st_mtime < psutil.boot_time():
+        boot = dict(record).get("boot")  # under WSL, the time of the boot moves with hibernation
+        is_old = boot != boot_id() if boot else file.stat().st_mtime < psutil.boot_time()
+        if record["for"] != _place(file.parent) or is_old:
             return None
         return SharedRay(file.parent, record["address"], record["trouble"])
     except (FileNotFoundError, NotADirectoryError, PermissionError):

@@ -239,8 +239,7 @@ class ModelProcess:
             worker = psutil.Process(self._process.pid)
             for process in (worker, *worker.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
-                    memory = process.memory_full_info()  # forks share most of theirs
-                    rss += getattr(memory, "pss", memory.uss)
+                    rss += _own_bytes(process)
         return rss / MIB
 
     def appending(self) -> set[str]:
@@ -297,3 +296,11 @@ class ModelProcess:
         for pipe in (self._process.stdin, self._process.stdout):
             with suppress(BrokenPipeError):  # a request that was not read
                 pipe.close()  # type: ignore[union-attr]
+
+
+def _own_bytes(process: psutil.Process) -> int:
+    try:
+        memory = process.memory_full_info()  # forks share most of theirs
+    except psutil.AccessDenied:  # macOS tells that only to root
+        return int(process.memory_info().rss)
+    return int(getattr(memory, "pss", memory.uss))

@@ -197,7 +197,8 @@ class Driver:
                 collectors[each.name] = unused = copy.copy(each.current)
                 unused.model_vars = each.collector.model_vars
                 notes_of(unused).pop("members", None)  # ours have every step
-        yield from tables_of(self.model, collectors, self.members.tables, self.every)
+        tables = tables_of(self.model, collectors, self.members.tables, self.every)
+        yield from (each for each in tables if each[0] not in self.members.too_large)
         yield from final_agents(self.model, spares)
         lost = [
             name

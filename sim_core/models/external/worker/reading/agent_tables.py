@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any, NamedTuple
 
 from ..protocol import Values, doubt
 from .collected_agents import CollectedAgents, frozen
 from .collections_log import notes_of, notes_on_agents, types_of
-from .columns import Repeated
-from .kept_tables import Table
+from .columns import Repeated, compact, estimated_bytes
+from .kept_tables import MAX_BYTES, TOO_LARGE, Table
 from .report import Report
 
 KEYS = ("step", "agent", "agent_type")
@@ -42,6 +42,10 @@ def chosen(collections: Sequence[Any], every: int) -> list[Any]:
 class Members:
     """The attributes of agents that `collect.attributes` names, in the steps that are kept."""
 
+    too_large: frozenset[str] = frozenset()
+    """The tables that were given up. Earlier checkpoints lack this and the next attribute."""
+    _bytes: Mapping[str, float] = {}
+
     def __init__(self) -> None:
         self.tables: dict[str, Blocks] = {}
         self.is_known: dict[str, bool] = {}
@@ -57,14 +61,32 @@ class Members:
             for key, values in block.columns.items():
                 if values and not self.is_known.get(f"{name}.{key}"):
                     self.is_known[f"{name}.{key}"] = any(value is not None for value in values)
+            if self.tables.get(name) and stays:
+                self._settle(name)
+            if name in self.too_large:
+                continue
             steps = self.tables.setdefault(name, {})
             if steps and not stays:
                 steps.popitem()
             steps[step] = [block._replace(columns={k: frozen(v) for k, v in block.columns.items()})]
         self._n_noted += is_new
 
+    def _settle(self, name: str) -> None:
+        """Store a table's last step in less memory, or give the table up if it is beyond its limit."""
+        last = next(reversed(self.tables[name].values()))
+        ids, types, columns = last[0]
+        types = list(map({name: name for name in set(types)}.get, types))  # one text for each class
+        last[0] = Block(compact(ids), types, {k: compact(v) for k, v in columns.items()})
+        size = 8 * len(ids) + sum(map(estimated_bytes, (ids, types, *columns.values())))
+        self._bytes = {**self._bytes, name: self._bytes.get(name, 0) + size}
+        if self._bytes[name] > MAX_BYTES * 3 // 4:
+            self.too_large |= {name}
+            del self.tables[name]
+
     def expect_known(self, report: Report) -> None:
-        """Warn of attributes that no member has ever had. Some only come with later agents."""
+        """Warn of lost tables, and of attributes that no member has had. Some only come with later agents."""
+        for name in sorted(self.too_large):
+            report.warn(TOO_LARGE | {"subjects": [name]})
         if unknown := [name for name, is_known in self.is_known.items() if not is_known]:
             text = "No member had a value of {subjects}"
             report.warn(doubt("no-such-attribute", text, unknown, "Check collect.attributes."))

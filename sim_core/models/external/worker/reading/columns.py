@@ -206,6 +206,30 @@ class Encoder:
         return text
 
 
+def compact(values: Sequence[Any]) -> Sequence[Any]:
+    """Return numbers of one kind as an array, which takes a quarter of the memory."""
+    kinds = {kind.__name__ for kind in set(map(type, values))}
+    code = "d" if kinds <= {"float", "float64"} else "q" if kinds <= {"int", "int64"} else ""
+    with suppress(OverflowError):  # such integers become text
+        return array(code, values) if code else values
+    return values
+
+
+def estimated_bytes(values: Sequence[Any], depth: int = 0) -> float:
+    """Return the size of a column before Base64, going by a few of its values."""
+    sample, size = values[:: 1 + len(values) // 8], 0.0
+    for value in sample:
+        if type(value).__name__ == "ndarray":
+            size += value.size * (1 if value.dtype.kind == "b" else 8)
+        elif type(value) in (list, tuple, dict, set) and depth < 3:
+            size += estimated_bytes(
+                [*(value.values() if type(value) is dict else value)], depth + 1
+            )
+        else:
+            size += {"null": 0, "bool": 1, "int": 8, "float": 8}.get(_kind_of(type(value)), 4)
+    return size * len(values) / max(1, len(sample))
+
+
 def as_text(value: Any) -> str:
     """Return a value as a text that is the same in every process."""
     if isinstance(value, str):

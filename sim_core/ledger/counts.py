@@ -1,0 +1,39 @@
+"""Count the runs of experiments in the database. Loading them would take seconds."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from sqlalchemy import case, func, select
+
+from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, LINKS, OWN_COLUMNS
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS, SUMMARIES
+from quorumlab.sim_core.runs.run_row import State
+
+
+class RunCounts(NamedTuple):
+    """How far an experiment has come."""
+
+    runs: int
+    finished: int
+    kept_steps: int
+    """Those of results, and up to the newest checkpoint of each other run."""
+    steps: int
+
+
+def run_counts(ledger: Ledger, name: str) -> RunCounts:
+    """Return the counts of an experiment."""
+    has_result, saved = SUMMARIES.c.run.is_not(None), CHECKPOINTS.c
+    newest = select(func.max(saved.step)).where(saved.run == LINKS.run, saved.step <= LINKS.horizon)
+    counts = select(
+        func.count(),
+        func.count(case((has_result & (OWN_COLUMNS["state"] != State.QUARANTINED), 1))),
+        func.sum(case((has_result, LINKS.steps_done), else_=newest.scalar_subquery())),
+        func.sum(LINKS.horizon),
+    )
+    with ledger.reading() as connection:
+        row = connection.execute(
+            counts.select_from(LINKED_RUNS).where(LINKS.experiment == name)
+        ).one()
+    return RunCounts(*(int(value or 0) for value in row))
