@@ -139,6 +139,8 @@ def _run(job: Job, reporter: _Reporter) -> None:
             stack.enter_context(offering_snapshot(workspace.database, reporter.warn))
         executor = stack.enter_context(executor_on_nodes(config.executor, job.folder / "ray"))
         changes = {"executor": executor, **_without_shared_files(config, reporter)}
+        # The workers of Ray and other jobs would count as programs that are in the way.
+        changes["alerts"] = config.alerts.model_copy(update={"cpu_percent": 100.0})
         AS_SUBMITTED.set(config.model_dump(mode="json", include=set(changes)))
         name, failure = launch_study(config.model_copy(update=changes), points, terminal=reporter)
         signal.signal(signal.SIGUSR1, signal.SIG_IGN)

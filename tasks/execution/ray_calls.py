@@ -138,7 +138,9 @@ class RayCalls:
         dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
         if isinstance(error, errors.TaskCancelledError):
             return Interrupted("the task was cancelled in Ray")
-        if isinstance(error, (*dead, errors.ObjectLostError, errors.NodeDiedError)):
+        if isinstance(error, errors.NodeDiedError):
+            return WorkerDied(reason="its node is dead or out of reach")
+        if isinstance(error, (*dead, errors.ObjectLostError)):
             return WorkerDied(reason=reason)
         if isinstance(error, errors.RuntimeEnvSetupError):
             lines = str(error).strip().splitlines()

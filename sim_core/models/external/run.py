@@ -5,7 +5,9 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Generator, Iterator
+from contextlib import closing
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 
@@ -338,7 +340,11 @@ class ExternalRun(SeparateProcess):
             self._after_step(self._host.answering.step)
 
         try:
-            yield from self._host.ask(request, poll, self._options.memory_mb)
+            with closing(self._host.ask(request, poll, self._options.memory_mb)) as responses:
+                for response in responses:
+                    yield response
+                    if "gate" in response:
+                        Path(response["gate"]).unlink(missing_ok=True)
         except ModelFailed as error:
             shown = self._settings.parameters
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters

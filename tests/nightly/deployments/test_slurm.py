@@ -2,7 +2,6 @@
 
 import json
 import re
-from itertools import pairwise
 
 import pytest
 
@@ -33,12 +32,12 @@ def _model(slurm):
 def test_sweep_survives_a_cut_link_two_time_limits_and_a_killed_node(slurm):
     def advance(host):
         n_steps = len(herd.steps(host))
-        slurm.wait(job, lambda: len(herd.steps(host)) > n_steps + 30)
+        slurm.wait(job, lambda: len(herd.steps(host)) > n_steps + 55)
 
     def says(text, times=1):
         slurm.wait(job, lambda: slurm.output(job).count(text) >= times)
 
-    herd = Herd(slurm, 3000)
+    herd = Herd(slurm, 2400, every=40)
     study = f"-m {herd.arguments} parameters.need=1,2 experiment.replicates=1 experiment.name=herd"
     job = slurm.submit(f"run {study} executor=slurm executor.sbatch='--nodes=2 --time=6'")
     advance("node2")
@@ -56,9 +55,8 @@ def test_sweep_survives_a_cut_link_two_time_limits_and_a_killed_node(slurm):
     herd.hurry()
     slurm.expect_end(job)
     for file in herd.expect_as_by_hand("herd"):
-        repeated = [last - first + 1 for last, first in pairwise(herd.steps(file)) if first <= last]
-        print(file, repeated)
-        assert max(repeated) <= 10 + 3, "an interval, and the steps that check a checkpoint"
+        print(file, repeated := herd.repeated(file))
+        assert max(repeated) <= 40 + 3 + 5, "an interval, the check of a checkpoint, and its way"
     assert not any(map(slurm.processes_of_the_user, ["n1", "node3"]))
 
 

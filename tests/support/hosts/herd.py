@@ -1,6 +1,7 @@
 """A Mesa model with a lambda reporter, paths and an output file, and its results by hand."""
 
 import runpy
+from collections import Counter
 from contextlib import chdir
 
 import quorumlab
@@ -24,7 +25,7 @@ class Herd(mesa.Model):
         with self.file.open("a") as file:
             print(self.weight, file=file)
         if "SLURM_JOB_ID" in os.environ:  # a shell tells the test, so that this is no file of the run
-            note = f"{os.uname().nodename} {self.file.name} {self.steps}"
+            note = f"{os.uname().nodename} {self.file.name} {os.getpid()} {self.steps}"
             os.system(f"cd; echo {note} >> steps; test -e quick || sleep 0.3")
 """
 
@@ -32,21 +33,28 @@ class Herd(mesa.Model):
 class Herd:
     """Its steps are slow until `hurry` is called."""
 
-    def __init__(self, hosts, n_steps):
+    def __init__(self, hosts, n_steps, every=10):
         self._project, self._home, self._n_steps = hosts.project, hosts.folder / "home", n_steps
         (hosts.project / "herd.py").write_text(MODEL)
-        self.arguments = (
-            f"--model herd.py:Herd simulation.steps={n_steps} checkpoint.every=10 check_seed=false"
-        )
+        self.arguments = f"--model herd.py:Herd simulation.steps={n_steps} checkpoint.every={every} check_seed=false"
 
     def hurry(self):
         (self._home / "quick").touch()
 
-    def steps(self, where=None):
-        """Return the steps that a host, or a run with this file, has executed. By default all."""
+    def steps(self, host):
+        """Return the steps that a host has executed."""
         file = self._home / "steps"
         rows = map(str.split, file.read_text().splitlines() if file.exists() else ())
-        return [int(step) for *place, step in rows if where in (None, *place)]
+        return [int(step) for place, *_, step in rows if place == host]
+
+    def repeated(self, file):
+        """Return how many steps each process of a run has taken that an earlier one had taken too."""
+        seen, counts = set(), Counter()
+        for host, own, pid, step in map(str.split, (self._home / "steps").read_text().splitlines()):
+            if own == file:
+                counts[host, pid] += step in seen
+                seen.add(step)
+        return list(counts.values())
 
     def expect_as_by_hand(self, name):
         """Return the files of the runs."""

@@ -57,6 +57,7 @@ class Response(TypedDict, total=False):
     earlier: str  # the steps before, see `gathering`
     checkpoint: str
     file: str  # the rest of a large checkpoint
+    gate: str  # a file that the engine removes when the model may go on
     resumed: bool
     error: str
     # The end of a run

@@ -42,6 +42,8 @@ FIRST_SECONDS = 10.0
 """Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
+AHEAD_SECONDS = 0.5
+"""How long a model may go on while the engine has not taken its checkpoints."""
 IN_FILE = b""
 """Stands for a snapshot that is too large for a response."""
 MAX_NAMED_SETS = 3
@@ -79,6 +81,7 @@ def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Respons
         yield {"resumed": True}
     schedule = Schedule(request["checkpoint_every"], request["steps"], time.monotonic())
     saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
+    awaited_at = time.monotonic()
     while driver.length < request["steps"] and driver.running:
         now = time.monotonic()
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
@@ -103,7 +106,13 @@ def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Respons
             header = json.dumps({"evidence": evidence, **place()}).encode()
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
             response: Response = {"step": due, "checkpoint": state, "opened": opened.report()}
-            yield from state_file.handed_over(response) if snapshot == IN_FILE else [response]
+            if snapshot == IN_FILE:
+                yield from state_file.handed_over(response)
+            elif time.monotonic() - awaited_at >= AHEAD_SECONDS:
+                yield from state_file.awaited(response)
+                awaited_at = time.monotonic()
+            else:
+                yield response
             due = None
     if due is not None:  # the model has stopped before
         state_file.discard()

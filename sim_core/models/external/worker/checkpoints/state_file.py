@@ -83,9 +83,19 @@ def handed_over(response: Response) -> Iterator[Response]:
 
     So a quick model cannot fill the disk, and does not run while its checkpoint is being proved.
     """
-    path = _path()
-    yield response | {"file": str(path)}
-    while os.access(path, os.F_OK):
+    yield response | {"file": str(_path())}
+    _await_removal()
+
+
+def awaited(response: Response) -> Iterator[Response]:
+    """Yield a small checkpoint, and wait until the engine has passed it on. A kill then loses no more."""
+    open_unnoticed(_path(), "wb").close()
+    yield response | {"gate": str(_path())}
+    _await_removal()
+
+
+def _await_removal() -> None:
+    while os.access(_path(), os.F_OK):
         time.sleep(POLL_SECONDS)
 
 
