@@ -6,8 +6,8 @@ The worker's environment sets the workspace (`QUORUMLAB_WORKSPACE`) and default 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from io import StringIO
 
 import httpx
@@ -22,7 +22,7 @@ from quorumlab.flows.environment import prepare_environment, worker_overrides, w
 from quorumlab.flows.flow_run import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import live_link, mlflow_links
-from quorumlab.flows.slurm.submit import submit, wait_for
+from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
 from quorumlab.sim_core.findings.findings import Findings
@@ -76,12 +76,14 @@ def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
         config = named_apart(config, points)
         plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
-    is_job = config.executor.kind == "slurm"
-    config = run_in_job(config, points, plan) if is_job else config
     listener = _FormListener()
     token = LISTENER.set(listener)
     try:
-        call_flow(config, points, execute=not is_job)
+        if config.executor.kind == "slurm":
+            with run_in_job(config, points, plan) as named:
+                call_flow(named, points, execute=False)
+        else:
+            call_flow(config, points)
     finally:
         LISTENER.reset(token)
         if listener.outcome is not None:
@@ -92,12 +94,15 @@ def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
     return plan.name
 
 
-def run_in_job(config: ExperimentConfig, points: list[Point], plan: Plan) -> ExperimentConfig:
-    """Let SLURM run an experiment while this flow waits. Return the configuration for its report."""
+@contextmanager
+def run_in_job(
+    config: ExperimentConfig, points: list[Point], plan: Plan
+) -> Iterator[ExperimentConfig]:
+    """Let SLURM run an experiment while this flow waits. Yield the configuration for its report."""
     with accepting_snapshot():
         job = submit(config, points, plan)
-    wait_for(job, tell_flow)
-    return with_name(config, job.name)
+    with results_of(job, tell_flow):
+        yield with_name(config, job.name)
 
 
 class OutcomeListener(ProgressListener):

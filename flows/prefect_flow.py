@@ -88,6 +88,7 @@ def experiment(
     with waiting_for_other_hosts(tell_flow):
         config = named_apart(config, points)
         if execute and config.executor.kind == "slurm":
-            config = run_in_job(config, points, check_before_start(config, points)[0])
-            execute = False
-        run_in_flow(config, points, execute=execute)
+            with run_in_job(config, points, check_before_start(config, points)[0]) as named:
+                run_in_flow(named, points, execute=False)
+        else:
+            run_in_flow(config, points, execute=execute)

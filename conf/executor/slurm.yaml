@@ -1,6 +1,11 @@
 # Submits a SLURM job, and returns. On one node it uses worker processes, and on several Ray.
 kind: slurm
 sbatch: "" # options of sbatch, such as: --nodes=2 --cpus-per-task=32 --time=4:00:00
+address: auto # auto: the job starts its own Ray, if it needs one
+min_nodes: null # if set, smaller networks run on the first node, without Ray
+nice: 0
+object_store_mb: 128 # ignored
+dashboard: false # ignored
 num_cpus: null # maximum CPUs; null: all of the job's
 max_in_flight: null # batches submitted at once; null: CPUs + 1
 partitions: 1 # processes to split one large network across

@@ -6,6 +6,7 @@
 #SBATCH --job-name=quorumlab
 #SBATCH --signal=B:USR1@120
 #SBATCH --requeue
+#SBATCH --no-kill
 #SBATCH --open-mode=append
 set -euo pipefail
 

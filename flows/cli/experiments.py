@@ -283,15 +283,20 @@ def status(
     """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
     from quorumlab.flows.slurm.status import show_jobs
+    from quorumlab.sim_core.folders.host_lock import mark_of_other_host
+    from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
     from quorumlab.tasks.mlflow.messenger import end_left_runs
 
-    if show_jobs(workspace, experiment, Console(highlight=False)):
-        return
-    if experiment is None:
-        show_experiments(workspace, Console(highlight=False))
-    else:
-        show_runs(workspace, experiment, Console(highlight=False))
-    end_left_runs(workspace, print)
+    console = Console(highlight=False)
+    with accepting_snapshot():
+        if show_jobs(workspace, experiment, console):
+            return
+        if experiment is None:
+            show_experiments(workspace, console)
+        else:
+            show_runs(workspace, experiment, console)
+    if not mark_of_other_host(workspace.expanduser()):
+        end_left_runs(workspace, print)
 
 
 @app.command(rich_help_panel=PANEL)

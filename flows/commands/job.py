@@ -31,11 +31,12 @@ from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.machine.operating_system import is_on_network
 from quorumlab.tasks.register import AS_SUBMITTED
 from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0
-MORE_TIME = "A run needs more time, or checkpoints. Raise --time"
+MORE_TIME = "Raise --time. A long run needs more time, or checkpoints"
 
 
 class _Reporter(Terminal):
@@ -153,7 +154,8 @@ def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict
     """Return the sections with which a job leaves alone the SQLite files of `quorumlab up`."""
     changes: dict[str, object] = {}
     is_up = bool(read_services(config.workspace))
-    if (is_up or config.ledger.kind != "sqlite") and not os.environ.get("PREFECT_API_URL"):
+    is_shared = is_up or config.ledger.kind != "sqlite" or is_on_network(config.workspace)
+    if is_shared and not os.environ.get("PREFECT_API_URL"):
         changes["orchestrator"] = config.orchestrator.model_copy(update={"kind": "none"})
     if is_up and config.tracking.kind == "mlflow_local":
         changes["tracking"] = config.tracking.model_copy(update={"kind": "off"})

@@ -23,19 +23,18 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
-from quorumlab.flows.failed_extension import ExtensionFailed, take_back
+from quorumlab.flows.failed_extension import SIZES, ExtensionFailed, take_back
 from quorumlab.flows.lost_tables import runs_without_tables
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.slurm.jobs import Job, jobs_of
 from quorumlab.flows.slurm.status import show_job
-from quorumlab.flows.slurm.submit import is_for_slurm, submit, wait_for
+from quorumlab.flows.slurm.submit import is_for_slurm, results_of, submit
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.questions import agrees
 from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
-from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
@@ -43,7 +42,7 @@ from quorumlab.sim_core.folders.workspace import (
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
-from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
@@ -145,8 +144,7 @@ def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFaile
     if not waits:
         show_job(job, terminal.console, is_new=True)
         return job.name, None
-    with terminal.display, waiting_for_other_hosts(terminal.stage):
-        wait_for(job, terminal.stage)
+    with terminal.display, results_of(job, terminal.stage):
         outcome = report_experiment(
             job.name, stored_config(job.workspace, job.name), listener=terminal
         )
@@ -242,8 +240,8 @@ def resume_experiment(
     keys, terminal = read_keys(overrides), Terminal(console or Console(highlight=False))
     if _resumes_a_job(workspace, name, keys, terminal.console):
         return
-    with opened(workspace) as (_, ledger):
-        if sizes := take_back(ledger, name, keys):
+    with accepting_snapshot(), opened(workspace) as (place, ledger):
+        if not snapshot_to_read(place.database) and (sizes := take_back(ledger, name, keys)):
             terminal.note(f"{name} goes back to what it was before its unfinished extension")
             keys = {key: value for key, value in keys.items() if key not in sizes}
         stored, config = find_experiment(ledger, name), stored_config(workspace, name)
@@ -256,8 +254,9 @@ def resume_experiment(
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
         return
-    config, points = renewed(*stored_experiment(workspace, name))
-    config, is_unnamed = with_state_of_fit(config), name in generated_names(config, stored.key)
+    with accepting_snapshot():
+        config, points = renewed(*stored_experiment(workspace, name))
+        config, is_unnamed = with_state_of_fit(config), name in generated_names(config, stored.key)
     if keys:
         config, points = extended(config, points, keys)
         if config.output.command and (more := of_the_study(overrides)):
@@ -282,7 +281,7 @@ def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Co
     if Workspace(job.workspace).has_ledger:
         with accepting_snapshot(), opened(workspace) as (_, ledger):
             stored = ledger.experiment(name)
-        if stored is not None and stored.updated_at > job.folder.stat().st_mtime:
+        if stored and (keys.keys() & SIZES or stored.updated_at > job.folder.stat().st_mtime):
             return False
     launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
     return True

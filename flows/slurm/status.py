@@ -14,6 +14,7 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.snapshot import snapshot_to_read
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.text.escaping import for_terminal
 
@@ -59,11 +60,14 @@ def show_jobs(folder: Path, name: str | None, console: Console) -> bool:
         return False
     workspace, changed = Workspace(jobs[0].workspace), dict[str, float]()
     is_taken = workspace.database.exists() and mark_of_other_host(workspace.folder)
-    if workspace.has_ledger and not is_taken:
+    if workspace.has_ledger and (not is_taken or snapshot_to_read(workspace.database)):
         with opened(folder) as (_, ledger):
             changed = {each.name: each.updated_at for each in ledger.experiments()}
     for job in jobs:
-        is_latest_news = not is_taken and changed.get(job.name, 0) <= job.folder.stat().st_mtime
-        if is_latest_news or job.is_active() or (is_taken and name):
+        if changed.get(job.name, 0) <= job.folder.stat().st_mtime or job.is_active():
             show_job(job, console)
+            if is_taken:  # the copy is older than what the job says
+                changed.pop(job.name, None)
+    if is_taken and changed and not name:
+        console.print("\nbefore the running job began:")
     return name not in changed if name else not changed

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import argparse
 import os
 import shlex
 import shutil
 import sys
+import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
@@ -16,23 +19,26 @@ from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
 from quorumlab.flows.slurm.status import describe
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
+from quorumlab.sim_core.folders.host_lock import lock_for_this_host, waiting_for_other_hosts
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.versions.store import version_of
 
 USUAL_OPTIONS = (
-    "--dependency=singleton",
     "--signal=B:USR1@60",
     "--requeue",
     "--no-kill",
     "--open-mode=append",
 )
-"""Wait for the workspace's other jobs, warn of the time limit, and outlive a node."""
+"""Warn of the time limit, and outlive a node."""
 REFUSED_OPTIONS = ("--wrap", "--array", "-a")
 FIRST_POLL_SECONDS, MAX_POLL_SECONDS = 2.0, 30.0
+KEEP_SECONDS = 15.0
+"""Time after a report in which its caller can still load or judge the results."""
 FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
 """`quorumlab.sbatch` is a job already. Its experiment goes into this list instead of the queue."""
 
@@ -69,19 +75,26 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
 
 
 def _queued(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job | None:
-    for job in active_jobs(config.workspace, name):
-        if _without_version(job.stored()) == _without_version(as_stored(config, points)):
+    jobs = active_jobs(config.workspace)
+    for job in (job for job in jobs if job.name == name):
+        if _meaning(job.stored(), job) == _meaning(as_stored(config, points), job):
             return job
         raise ExperimentConflict(
             f"{name} has a job already, with other settings or files. Wait for it, choose another "
             f"experiment.name, or cancel it: {job.cancel_command}"
         )
+    if jobs and getattr(config, "fresh", False):
+        raise ExperimentConflict(
+            f"fresh=true cannot rule out the runs that the job of {jobs[0].name} has yet to store. "
+            "Wait for that job, or choose another workspace"
+        )
     return None
 
 
-def _without_version(study: dict[str, Any]) -> dict[str, Any]:
-    """The job's own output makes a new version of the project, but with the same `code`."""
-    return study | {"config": study["config"] | {"frozen": None}}
+def _meaning(study: dict[str, Any], job: Job) -> dict[str, Any]:
+    """The job's own output makes a new version of the project, but one with the same inputs."""
+    version = version_of(job.workspace, study["config"])
+    return study | {"config": study["config"] | {"frozen": version and version.meanings}}
 
 
 def command_for(config: ExperimentConfig) -> str:
@@ -103,7 +116,13 @@ def _options(config: ExperimentConfig, job: Job) -> list[str]:
             f"one job runs the whole experiment. Leave out {word}", key="executor.sbatch"
         )
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
-    return [f"--job-name={name}", *USUAL_OPTIONS, *given]
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("-d", "--dependency", nargs="?")
+    own, given = parser.parse_known_args(given)
+    # `singleton` alone would miss the jobs that the user has named.
+    earlier = (client.words_for(each.submission.id)[0] for each in active_jobs(job.workspace))
+    after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), own.dependency])
+    return [f"--job-name={name}", f"--dependency={','.join(after)}", *USUAL_OPTIONS, *given]
 
 
 def _script(job: Job) -> str:
@@ -113,21 +132,40 @@ def _script(job: Job) -> str:
     )
 
 
-def wait_for(job: Job, tell: Callable[[str], object]) -> None:
-    """Tell how a job proceeds until it has results. If this is interrupted, the job is cancelled.
+@contextmanager
+def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
+    """Wait for a job, and keep the next one out of the workspace while the block reads its results.
+
+    If the wait is interrupted, the job is cancelled.
 
     Raises:
-        RunFailed: it has ended without them.
+        RunFailed: it has ended without results.
     """
-    told, pause = "", FIRST_POLL_SECONDS
     try:
-        while job.is_active():
-            if (text := describe(job)) != told:
-                tell(told := text)
-            time.sleep(pause)
-            pause = min(1.1 * pause, MAX_POLL_SECONDS)
+        _wait(job, tell)
     except BaseException:
         client.cancel(job.submission.id)
         raise
     if not job.progress.has_results:
         raise RunFailed(f"{describe(job)}. To continue: quorumlab resume {job.name}")
+    with waiting_for_other_hosts(tell):
+        lock = lock_for_this_host(job.workspace)
+    try:
+        yield
+    finally:
+        keeper = threading.Timer(KEEP_SECONDS, lambda: lock)
+        keeper.daemon = True
+        keeper.start()
+
+
+def _wait(job: Job, tell: Callable[[str], object]) -> None:
+    """Look at the job's file often, and ask SLURM ever more rarely."""
+    told, pause, due = "", FIRST_POLL_SECONDS, 0.0
+    while not job.progress.has_results:
+        if time.monotonic() >= due:
+            if not job.is_active():
+                return
+            if (text := describe(job)) != told:
+                tell(told := text)
+            due, pause = time.monotonic() + pause, min(1.1 * pause, MAX_POLL_SECONDS)
+        time.sleep(0.5)

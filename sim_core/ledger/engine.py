@@ -34,13 +34,14 @@ from quorumlab.sim_core.ledger.row_checks import read_json
 from quorumlab.sim_core.ledger.snapshot import snapshot_to_read
 from quorumlab.sim_core.ledger.sqlite_files import (
     OnOneHost,
+    choose_journal,
     connect_read_only,
     copy_database,
     is_read_only,
     read_only_options,
-    use_write_ahead_log,
 )
 from quorumlab.sim_core.ledger.tables import HEAD
+from quorumlab.sim_core.machine.operating_system import is_on_network
 from quorumlab.sim_core.text.messages import shortened
 
 LOG = logging.getLogger("quorumlab.ledger")
@@ -224,13 +225,15 @@ def _sqlite_engine(
         "temp_store": settings.temp_store,
         "wal_autocheckpoint": settings.wal_checkpoint_pages,
     }
+    if is_on_network(path.parent):
+        pragmas |= {"synchronous": "FULL", "mmap_size": 0}
 
     @event.listens_for(engine, "connect")
     def configure(connection: Any, record: Any) -> None:
         del record
         connection.isolation_level = None
         if not as_it_is and read_from is None:  # this setting is written into the file
-            use_write_ahead_log(connection, settings.lock_timeout_seconds)
+            choose_journal(connection, path.parent, settings.lock_timeout_seconds)
         for name, value in pragmas.items():
             connection.execute(f"PRAGMA {name}={value}")
 

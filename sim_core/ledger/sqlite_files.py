@@ -13,6 +13,7 @@ from urllib.parse import urlencode
 
 from quorumlab.sim_core.folders.host_lock import lock_for_this_host
 from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.machine.operating_system import is_on_network
 
 
 class OnOneHost(sqlite3.Connection):
@@ -37,7 +38,9 @@ def read_only_options(path: Path) -> dict[str, str]:
     """Return the options of SQLite's address with which a file can be read now."""
     # Even a reader creates the write-ahead log, unless it is told that nobody writes.
     is_at_rest = is_read_only(path) and not path.with_name(f"{path.name}-wal").exists()
-    return {"mode": "ro", "immutable": str(int(is_at_rest))}
+    # After a kill, only a connection that may write can undo what a rollback journal holds.
+    must_undo = path.with_name(f"{path.name}-journal").exists() and not is_read_only(path)
+    return {"mode": "rw" if must_undo else "ro", "immutable": str(int(is_at_rest))}
 
 
 def connect_read_only(path: Path) -> sqlite3.Connection:
@@ -46,12 +49,16 @@ def connect_read_only(path: Path) -> sqlite3.Connection:
     return OnOneHost(path.parent, address, uri=True, check_same_thread=False)
 
 
-def use_write_ahead_log(connection: sqlite3.Connection, timeout_seconds: float) -> None:
-    """Switch a file to WAL mode. SQLite does not wait here if another command is creating it too."""
+def choose_journal(connection: sqlite3.Connection, folder: Path, timeout_seconds: float) -> None:
+    """Use the write-ahead log, except on a network file system, where SQLite does not support it.
+
+    SQLite does not wait here if another command is creating the file too.
+    """
+    mode = "DELETE" if is_on_network(folder) else "WAL"
     end = time.monotonic() + timeout_seconds
     while True:
         try:
-            connection.execute("PRAGMA journal_mode=WAL")
+            connection.execute(f"PRAGMA journal_mode={mode}")
             return
         except sqlite3.OperationalError as error:
             if not error.sqlite_errorname.startswith("SQLITE_BUSY") or time.monotonic() > end:

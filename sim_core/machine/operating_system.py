@@ -13,6 +13,7 @@ import re
 import signal
 import sys
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
 from quorumlab.sim_core.errors import UserError
@@ -27,6 +28,9 @@ STOP_SIGNALS = tuple(
 """Terminals, containers and clusters send these to end a program or to warn of a time limit."""
 MAX_SOCKET_PATH = 103
 """Bytes in the path of a socket on macOS. Linux allows four more."""
+NETWORK_FILE_SYSTEMS = re.compile(
+    "nfs|cifs|smb|afp|afs|lustre|gpfs|beegfs|ceph|gluster|panfs|weka|pvfs|dvs|daos|quobyte|sshfs|webdav|9p"
+)
 MIB = 1 << 20
 CGROUP = Path("/sys/fs/cgroup")
 MEMBERSHIP = Path("/proc/self/cgroup")
@@ -75,6 +79,19 @@ def _groups(controller: str, cgroup: Path, membership: Path) -> list[Path]:
     lines = (line.split(":", 2) for line in _kernel_file(membership).splitlines())
     own = next((Path(p) for _, names, p in lines if controller in names.split(",")), Path("/"))
     return [cgroup / controller / str(path).lstrip("/") for path in (own, *own.parents)]
+
+
+@lru_cache
+def is_on_network(folder: Path) -> bool:
+    """Return whether a folder is on a network file system."""
+    import psutil
+
+    real = folder.resolve()
+    kinds = {}
+    with suppress(FileNotFoundError):  # a Linux without /proc
+        kinds = {Path(each.mountpoint): each.fstype for each in psutil.disk_partitions(all=True)}
+    kind = next((kinds[path] for path in (real, *real.parents) if path in kinds), "")
+    return bool(NETWORK_FILE_SYSTEMS.match(kind.removeprefix("fuse.")))
 
 
 def boot_id() -> str:

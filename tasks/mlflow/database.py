@@ -15,7 +15,7 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database
+from quorumlab.sim_core.ledger.sqlite_files import choose_journal, connect_read_only, copy_database
 
 DATABASE, FILES = "mlflow.db", "mlartifacts"
 TEMPLATE = Path(sys.prefix) / DATABASE
@@ -44,7 +44,7 @@ def provide_database(workspace: Path) -> None:
     if not path.exists():
         _create(path)
     with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
-        database.execute("PRAGMA journal_mode=WAL")  # pages can be read during publication
+        choose_journal(database, path.parent, 5.0)  # pages can be read during publication
         wanted = _stamp(database)
     if not any(_stored_stamp(each) == wanted for each in (path, TEMPLATE) if each.exists()):
         _upgrade(path)

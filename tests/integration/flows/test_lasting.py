@@ -4,6 +4,7 @@ import re
 import shutil
 import sqlite3
 import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
@@ -140,3 +141,21 @@ def test_limit_of_memory_holds_where_only_root_may_ask_for_details(monkeypatch):
         "experiment.replicates=1",
     )
     assert (done.code, "limits.memory_mb" in done.err) == (1, True)
+
+
+def test_a_network_file_system_gets_a_rollback_journal_that_survives_a_kill(tmp_path, monkeypatch):
+    mounts = [
+        SimpleNamespace(mountpoint="/", fstype="ext4"),
+        SimpleNamespace(mountpoint=tmp_path, fstype="nfs4"),
+    ]
+    monkeypatch.setattr("psutil.disk_partitions", lambda **_: mounts)
+    assert attempt(*FUNCTION, "experiment.name=old", "tracking=mlflow_local").code == 0
+    for name in ("ledger", "mlflow"):
+        assert Path(f"workspace/{name}.db").read_bytes()[18] == 1, "2 stands for a write-ahead log"
+    spill = (
+        "PRAGMA cache_size=1; BEGIN; DELETE FROM summary; CREATE TABLE t AS SELECT zeroblob(1e6)"
+    )
+    code = f"import os, sqlite3; (c := sqlite3.connect('workspace/ledger.db')).executescript({spill!r}); os._exit(0)"
+    subprocess.run([sys.executable, "-c", code], check=True)
+    assert Path("workspace/ledger.db-journal").exists()
+    assert set(quorumlab.load("old").runs["state"]) == {"finished"}

@@ -20,6 +20,13 @@ def simulate(x=0.0, seconds=0, seed=0):
     time.sleep(seconds)
     return {"y": (x - 1) ** 2}
 """
+CALL = """
+import sys
+import quorumlab
+
+words = "executor=slurm", "executor.sbatch=--hold", *sys.argv[1:]
+print(set(quorumlab.run(*words, model="model.py:simulate", parameters={"x": 3}, name="call").runs.y))
+"""
 MODEL = f"--model model.py:simulate {QUICK}"
 ENDLESS = f"{MODEL} parameters.seconds=3000 experiment.replicates=1"
 
@@ -61,9 +68,21 @@ def test_sweep_survives_a_cut_link_two_time_limits_and_a_killed_node(slurm):
 
 
 def test_studies_queue_behind_a_job_and_get_the_workspace_when_it_is_killed(slurm):
-    first = slurm.submit(command := f"run {ENDLESS} executor=slurm experiment.name=long")
+    (slurm.project / "call.py").write_text(CALL)
+    caller = slurm.start("login", f"python call.py {QUICK}")
+    wait_until(lambda: slurm.login("squeue --noheader"))
+    first = slurm.submit(
+        command := f"run {ENDLESS} executor=slurm experiment.name=long executor.sbatch=-Jmine"
+    )
+    assert slurm.facts(first)["JobState"] == "PENDING"
+    slurm.login("scontrol release 1")
+    assert caller.communicate()[0].endswith("{4.0}\n")
     slurm.wait(first, lambda: "simulating" in slurm.output(first))
     assert slurm.submit(command) == first
+    assert "call: finished" in slurm.login("quorumlab status call")
+    assert "Wait for that job" in slurm.login(
+        f"quorumlab run {MODEL} executor=slurm fresh=true", code=2
+    )
     assert "in use on n1" in slurm.login(f"quorumlab run {MODEL}", code=2)
     refusal = slurm.login(f"quorumlab run {MODEL} executor=slurm executor.sbatch=-pnone", code=2)
     assert "Invalid partition" in refusal
@@ -77,6 +96,8 @@ def test_studies_queue_behind_a_job_and_get_the_workspace_when_it_is_killed(slur
         slurm.submit(f"{study} {MODEL} experiment.name={name} executor=slurm executor.sbatch=-xn1")
         for name, study in studies.items()
     ]
+    assert "with other settings or files" in slurm.login(f"quorumlab {command}", code=2)
+    jobs.append(slurm.submit("resume call experiment.replicates=6 executor.sbatch=-c1"))
     assert "is pending (Dependency)" in slurm.login("quorumlab status fit")
     (slurm.project / "seen.csv").unlink()
     slurm.run("n1", "pkill -KILL --oldest --full 'cli[.]main job'")
@@ -94,13 +115,16 @@ def test_cancelled_job_is_resumed_and_extended(slurm):
     slurm.login(re.search(r"scancel \d+", slurm.login("quorumlab clean a --yes", code=2))[0])
     slurm.expect_end(job, "CANCELLED")
     slurm.expect_end(slurm.submit("resume a executor.sbatch=-c2"))
+    slurm.login(f"scancel {slurm.submit('resume a experiment.replicates=99 executor.sbatch=-H')}")
     slurm.expect_end(job := slurm.submit("resume a experiment.replicates=7"))
     assert "7 of 7 runs finished" in slurm.output(job)
     assert "8 of 8" in slurm.login("quorumlab resume a experiment.replicates=8 executor=auto")
 
 
 def test_script_of_earlier_releases_goes_on_only_while_it_stores_something(slurm):
-    words = f"both -m {MODEL} parameters.seconds=0,3000 experiment.replicates=1"
+    words = (
+        f"both -m {MODEL} parameters.seconds=0,3000 executor.address=auto experiment.replicates=1"
+    )
     job = slurm.login(
         f"sbatch --parsable -c2 {ROOT}/deployments/ray/quorumlab.sbatch {words}"
     ).strip()
@@ -156,3 +180,17 @@ def test_flow_waits_for_its_job_and_cancels_it(slurm):
     slurm.login(f"prefect flow-run cancel {start(2, {'seconds': 3000})}")
     slurm.expect_end(2, "CANCELLED")
     assert not any(map(slurm.processes_of_the_user, NODES))
+
+
+def test_job_is_queued_again_if_its_first_node_dies(slurm):
+    herd = Herd(slurm, 400)
+    job = slurm.submit(
+        f"run {herd.arguments} {QUICK} experiment.name=herd experiment.replicates=1 executor=slurm"
+    )
+    slurm.wait(job, lambda: 25 in herd.steps("n1"))
+    slurm.kill("n1")
+    herd.hurry()
+    slurm.set_node("n1", "DOWN")
+    slurm.expect_end(job)
+    (file,) = herd.expect_as_by_hand("herd")
+    assert max(herd.repeated(file)) <= 10 + 3
