@@ -65,8 +65,8 @@ def place_of(link: str, origin: str) -> str | None:
 
     >>> place_of("../README.md", "docs/index.md")
     'project/readme.md'
-    >>> place_of("docs/explanation/model.md", "README.md")
-    'explanation/model.md'
+    >>> place_of("docs/built-in/model.md", "README.md")
+    'built-in/model.md'
     >>> place_of("LICENSE", "README.md")
     'source/LICENSE.txt'
     >>> place_of("https://example.org", "README.md")

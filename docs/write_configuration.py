@@ -35,12 +35,12 @@ TOPICS = {
 }
 """Small sections that share a heading and a table."""
 DESCRIBED = {
-    "adversary": "../explanation/model.md#77-vote",
-    "consensus": "../explanation/model.md#78-decide",
+    "adversary": "../built-in/model.md#77-vote",
+    "consensus": "../built-in/model.md#78-decide",
     "design": "../guides/sweep.md#generate-points",
-    "detector": "detectors.md",
-    "dissemination": "../explanation/model.md#76-disseminate",
-    "topology": "../explanation/model.md#76-disseminate",
+    "detector": "../built-in/detectors.md",
+    "dissemination": "../built-in/model.md#76-disseminate",
+    "topology": "../built-in/model.md#76-disseminate",
     "validation": "../guides/validation.md",
 }
 """Groups whose choices another page explains."""

@@ -1,4 +1,4 @@
-"""Write the table of docs/reference/laws.md, and print each case beside its exact value.
+"""Write the table of docs/built-in/laws.md, and print each case beside its exact value.
 
     .venv/bin/python -m docs.write_laws [LAW ...]
 
@@ -14,7 +14,7 @@ from pathlib import Path
 
 from tests.support.network.laws import LAWS, Row, rows_of
 
-PAGE = Path(__file__).resolve().parent / "reference" / "laws.md"
+PAGE = Path(__file__).resolve().parent / "built-in" / "laws.md"
 
 
 def cells(row: Row) -> str:

@@ -1,5 +1,5 @@
 # @package _global_
-# How many colluding nodes does each rule survive? docs/explanation/studies.md has the results.
+# How many colluding nodes does each rule survive? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder

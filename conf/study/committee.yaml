@@ -1,5 +1,5 @@
 # @package _global_
-# How large must a voting committee be? docs/explanation/studies.md has the results.
+# How large must a voting committee be? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder

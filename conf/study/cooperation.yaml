@@ -1,6 +1,6 @@
 # @package _global_
 # When does cooperating beat isolation, and how near does it come to a centralised detector?
-# docs/explanation/studies.md has the results.
+# docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
 

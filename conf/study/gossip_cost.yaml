@@ -1,5 +1,5 @@
 # @package _global_
-# What does it cost to do without a shared ledger? docs/explanation/studies.md has the results.
+# What does it cost to do without a shared ledger? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
 

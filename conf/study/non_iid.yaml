@@ -1,5 +1,5 @@
 # @package _global_
-# How much does it hurt when nodes see different traffic? docs/explanation/studies.md has the results.
+# How much does it hurt when nodes see different traffic? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
 

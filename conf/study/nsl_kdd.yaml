@@ -1,5 +1,5 @@
 # @package _global_
-# How do the detectors perform on recorded traffic, and does sharing signatures help? docs/explanation/studies.md has the results.
+# How do the detectors perform on recorded traffic, and does sharing signatures help? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /traffic: nsl_kdd

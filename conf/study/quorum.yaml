@@ -1,5 +1,5 @@
 # @package _global_
-# How does a quorum trade missed threats against false blocks? docs/explanation/studies.md has the results.
+# How does a quorum trade missed threats against false blocks? docs/built-in/studies.md has the results.
 defaults:
   - override /model: network
   - override /adversary: colluder

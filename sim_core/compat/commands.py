@@ -8,7 +8,7 @@ from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.errors import UserError
 
 LAWS = (
-    "the command `laws` and its studies were removed. docs/reference/laws.md has the results; "
+    "the command `laws` and its studies were removed. docs/built-in/laws.md has the results; "
     "`pytest tests/nightly/sim_core/network/test_laws.py` in quorumlab's source checks them again"
 )
 IGNORED = {

@@ -1,7 +1,7 @@
 """The network-wide phases of a step. Node-local phases are in `node_partition`.
 
 Each phase updates the state and records its ledger entries.
-`SimulatedNetwork.step` calls them in order. Details: docs/explanation/model.md.
+`SimulatedNetwork.step` calls them in order. Details: docs/built-in/model.md.
 """
 
 from __future__ import annotations

@@ -76,7 +76,7 @@ def test_command_of_the_guide_fetches_a_data_set(
     mirror: Mirror, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    (argv,) = (argv for argv in commands_of(ROOT / "docs/guides/traffic.md") if "fetch" in argv)
+    (argv,) = (argv for argv in commands_of(ROOT / "docs/built-in/traffic.md") if "fetch" in argv)
     assert call(*argv, "--source", f"http://127.0.0.1:{mirror.server_port}").code == 0
     assert call("data", "check", "nsl_kdd", "--folder", "data").code == 0
 

@@ -58,7 +58,7 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
 
     save("guides/sweep.md", shell.folder / "conf/study/mine.yaml")
     save("tutorial/your-own-model.md", tmp_path / "epidemic.py", "python")
-    save("guides/traffic.md", tmp_path / "firewall.yaml")
+    save("built-in/traffic.md", tmp_path / "firewall.yaml")
     rows = (f"{n % 7},{n % 11},{n % 13},1,{'accept' if n % 9 else 'drop'}" for n in range(9_000))
     (tmp_path / "log.csv").write_text("\n".join(rows))
     output = shell.run(f"""

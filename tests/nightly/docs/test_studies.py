@@ -17,7 +17,7 @@ from tests.support.docs.pages import ROOT, text_of
 from tests.support.network.real_data import data_set
 
 pytestmark = pytest.mark.timeout(3_600)
-PAGE = text_of(ROOT / "docs" / "explanation" / "studies.md")
+PAGE = text_of(ROOT / "docs" / "built-in" / "studies.md")
 STUDIES = sorted(path.stem for path in (ROOT / "conf" / "study").glob("*.yaml"))
 FIGURE = re.compile(
     r"(?P<mean>[-+]?\d[\d,.]*(?= ±)|\b0\.\d{3})(?: ± (?P<width>[\d,.]*\d))?"

@@ -1,6 +1,6 @@
 """Theoretical results that the model must reproduce, with exact and measured values.
 
-`python -m docs.write_laws` prints them all, and sums them up in docs/reference/laws.md.
+`python -m docs.write_laws` prints them all, and sums them up in docs/built-in/laws.md.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Law:
     """A theoretical result, its test points and its measurement."""
 
     title: str
-    """Name of its row in docs/reference/laws.md."""
+    """Name of its row in docs/built-in/laws.md."""
     quantities: tuple[str, ...]
     replicates: int
     points: Callable[[], Iterator[Point]]

@@ -53,9 +53,9 @@ def load(name: str) -> ModuleType:
     return module
 
 
-def reference(page: str, heading: str = "") -> str:
+def reference(page: str, heading: str = "", folder: str = "reference") -> str:
     """Return a page of the reference, or its part below a heading."""
-    text = (DOCS / "reference" / f"{page}.md").read_text("utf-8")
+    text = (DOCS / folder / f"{page}.md").read_text("utf-8")
     if not heading:
         return text
     return text.partition(f"\n{heading}\n")[2].partition(f"\n{heading.split()[0]} ")[0]
@@ -81,14 +81,14 @@ def test_page_of_the_configuration_is_up_to_date() -> None:
 def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> None:
     model = make_model()
     of_runs = [*summarise(model.state, model.traffic.targets, 12)[0], *RESOURCE_METRICS, "cost"]
-    page = reference("metrics", "## Run metrics")
+    page = reference("metrics", "## Run metrics", "built-in")
     assert [name for name in of_runs if f"\n| `{name}` |" not in page] == []
     of_steps = [
         *METRIC_COUNTS,
         *METRIC_VALUES,
         *derived_ratios({key: [0] for key in METRIC_COUNTS}),
     ]
-    page = reference("metrics", "## Step metrics")
+    page = reference("metrics", "## Step metrics", "built-in")
     assert [name for name in of_steps if f"`{name}`" not in page] == []
     guide = (DOCS / "guides" / "monitoring.md").read_text("utf-8")
     assert [name for name in METRICS if f"`{name}`" not in guide] == []

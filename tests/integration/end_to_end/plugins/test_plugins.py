@@ -78,7 +78,7 @@ def test_own_kinds_run_everywhere_and_changed_code_makes_new_runs(program: Progr
 
 
 def test_guide_shows_or_links_each_file_of_the_package():
-    page = ROOT / "docs" / "guides" / "plugins.md"
+    page = ROOT / "docs" / "built-in" / "plugins.md"
     linked = {(page.parent / link).resolve() for link in links_of(page)}
     files = {*EXAMPLE.glob("*.toml"), *EXAMPLE.glob("*/[!_]*.py")} - linked
     assert [file.name for file in files if file.read_text() not in page.read_text()] == []

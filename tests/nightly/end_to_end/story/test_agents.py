@@ -1,4 +1,4 @@
-"""docs/tutorial/your-own-agent.md from the wheel, and what a user does next with that project."""
+"""docs/built-in/your-own-agent.md from the wheel, and what a user does next with that project."""
 
 import json
 import runpy
@@ -16,7 +16,7 @@ from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of, co
 
 __all__ = ["services", "wheel"]
 pytestmark = pytest.mark.timeout(1_800)
-TUTORIAL = ROOT / "docs" / "tutorial" / "your-own-agent.md"
+TUTORIAL = ROOT / "docs" / "built-in" / "your-own-agent.md"
 INIT, _, STUDY, SWEEP = commands_of(TUTORIAL)
 TRUSTING, *_, BATCH, APP = (each.text for each in blocks_of(TUTORIAL) if each.language == "python")
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "experiment.replicates=1")

@@ -1,4 +1,4 @@
-"""The model of docs/explanation/model.md as plain Mesa agents: slow, per node, written for reading.
+"""The model of docs/built-in/model.md as plain Mesa agents: slow, per node, written for reading.
 
 What it shares with `sim_core` is the input: configuration, random numbers by purpose and counter,
 flows, and the detectors that are not written out in `tests.support.network.reference.detectors`.
@@ -61,7 +61,7 @@ class Centre:
 
 
 class OracleModel(mesa.Model):
-    """A network of nodes, step by step as docs/explanation/model.md says."""
+    """A network of nodes, step by step as docs/built-in/model.md says."""
 
     def __init__(self, config: NetworkConfig, seed: int = 0, replicate: int = 0) -> None:
         super().__init__(rng=seed)
