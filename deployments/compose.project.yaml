@@ -1,4 +1,4 @@
-# Adds your project to compose.yaml: its models, studies, forms and schedules. How-to: docs/guides/deploy.md
+# Adds your project to compose.yaml: its models, studies, forms and schedules. How-to: deployments/README.md
 x-project: &project
   image: ${PROJECT_IMAGE:-quorumlab}:${QUORUMLAB_TAG:-0.4.0}
   working_dir: /project

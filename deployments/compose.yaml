@@ -1,4 +1,4 @@
-# All services on one machine. How-to: docs/guides/deploy.md
+# All services on one machine. How-to: deployments/README.md
 #   docker compose --file deployments/compose.yaml --env-file deployments/compose.env up --detach --build
 # Settings that Kubernetes shares are in kubernetes/base/*.env. Ports are published on localhost only, because
 # anyone with access to Prefect can run code.

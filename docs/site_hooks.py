@@ -22,8 +22,9 @@ PAGES = {
     "CHANGELOG.md": "project/changelog.md",
     "CONTRIBUTING.md": "project/contributing.md",
     "SECURITY.md": "project/security.md",
+    "deployments/README.md": "project/deployment.md",
 }
-"""Top-level pages and their paths on the site."""
+"""Pages outside docs/ and their paths on the site."""
 _FENCED = re.compile(r"^```.*?^```$", flags=re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"(!?\[[^\]]*\]\()([^)\s]+)(\))")
 

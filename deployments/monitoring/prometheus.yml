@@ -1,7 +1,7 @@
 # Scrapes running experiments, the push gateway (for short experiments), and Ray.
 #   prometheus --config.file=deployments/monitoring/prometheus.yml --web.listen-address=127.0.0.1:9090 \
 #     --storage.tsdb.retention.time=30d
-# How-to: docs/guides/monitoring.md
+# How-to: deployments/README.md
 global:
   scrape_interval: 5s
   evaluation_interval: 15s

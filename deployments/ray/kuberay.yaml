@@ -1,6 +1,6 @@
 # Ray on Kubernetes, with KubeRay 1.6 or later in the cluster: 2 to 20 workers, scaled with the load.
 #   kubectl apply --filename deployments/ray/kuberay.yaml
-# The token is the Secret `ray`, see docs/guides/deploy.md. Use the same image as for Prefect's workers,
+# The token is the Secret `ray`, see deployments/README.md. Use the same image as for Prefect's workers,
 # and add the component kubernetes/ray to your overlay, so that they join.
 apiVersion: ray.io/v1
 kind: RayCluster

@@ -1,4 +1,4 @@
-# All services in one namespace; Ray is deployments/ray/kuberay.yaml. How-to: docs/guides/deploy.md
+# All services in one namespace; Ray is deployments/ray/kuberay.yaml. How-to: deployments/README.md
 # These files contain no secrets. The guide shows how to create them.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -40,9 +40,8 @@ def shell(tmp_path: Path) -> Shell:
 @pytest.fixture
 def commands(request: pytest.FixtureRequest) -> str:
     """Return the blocks of the guide that are marked with the current test."""
-    blocks = [
-        b for page in ("deploy", "cluster") for b in blocks_of(ROOT / f"docs/guides/{page}.md")
-    ]
+    pages = ("deployments/README.md", "docs/guides/cluster.md")
+    blocks = [b for page in pages for b in blocks_of(ROOT / page)]
     texts = [b.text for b in blocks if (b.mark or "").endswith(f"::{request.node.name}")]
     assert texts
     return "\n".join(texts)

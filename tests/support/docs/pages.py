@@ -15,8 +15,10 @@ from tests.support.commands.warm import run_process
 
 ROOT = Path(__file__).resolve().parents[3]
 README = ROOT / "README.md"
+DEPLOYMENT = ROOT / "deployments" / "README.md"
 PAGES = [
     *(ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")),
+    DEPLOYMENT,
     *sorted((ROOT / "docs").rglob("*.md")),
 ]
 WITH_PLUGINS = ("plugins.md",)

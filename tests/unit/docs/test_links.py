@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.docs.pages import PAGES, README, ROOT, anchors_of, links_of, name_of
+from tests.support.docs.pages import DEPLOYMENT, PAGES, README, ROOT, anchors_of, links_of, name_of
 
 MAX_PICTURE_BYTES = 150_000
 ELSEWHERE = ("http://", "https://", "mailto:")
@@ -50,7 +50,7 @@ def test_contents_list_each_page_once() -> None:
     docs = ROOT / "docs"
     listed = [target for target, _ in targets_of(docs / "index.md") if target != README]
     pages = {*docs.rglob("*.md")} - {docs / "index.md", docs / "decisions" / "README.md"}
-    assert sorted(listed) == sorted(pages)
+    assert sorted(listed) == sorted([*pages, DEPLOYMENT])
 
 
 def test_each_tutorial_ends_by_naming_the_next() -> None:

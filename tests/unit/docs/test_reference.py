@@ -90,7 +90,7 @@ def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> N
     ]
     page = reference("metrics", "## Step metrics", "built-in")
     assert [name for name in of_steps if f"`{name}`" not in page] == []
-    guide = (DOCS / "guides" / "monitoring.md").read_text("utf-8")
+    guide = (ROOT / "deployments" / "README.md").read_text("utf-8")
     assert [name for name in METRICS if f"`{name}`" not in guide] == []
 
 
