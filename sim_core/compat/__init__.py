@@ -1,1 +1,1 @@
-"""Names of earlier releases, and what they mean today. See docs/guides/upgrade.md."""
+"""Names of earlier releases, and what they mean today. See docs/releases/."""

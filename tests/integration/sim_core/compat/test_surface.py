@@ -48,7 +48,7 @@ def lost(release, part, today):
 
 
 def test_upgrade_page_lists_what_was_removed():
-    listed = (ROOT / "docs/guides/upgrade.md").read_text().partition("## Removed")[2]
+    listed = (ROOT / "docs/releases/0.2.0.md").read_text().partition("## Removed")[2]
     assert set(REMOVED) <= set(re.findall("`(.+?)`", listed))
 
 

@@ -1,4 +1,4 @@
-"""Each test lets a release make a fault, and then follows docs/guides/upgrade.md with today's code."""
+"""Each test lets a release make a fault, and then follows docs/releases/ with today's code."""
 
 import pytest
 

@@ -19,7 +19,7 @@ PRIVATE = {
 
 def checked():
     """Return the lines that each command of the page prints for `study.zip`."""
-    page = (ROOT / "docs/guides/upgrade.md").read_text()
+    page = (ROOT / "docs/releases/0.4.0.md").read_text()
     section = page.partition("# Archives that you have shared")[2].partition("\n#")[0]
     commands = re.findall(r"(?m)^\d\. .*`(.+)`\.$", section)
     shell = [command.replace("python", sys.executable) for command in commands]
