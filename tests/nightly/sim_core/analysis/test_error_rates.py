@@ -1,11 +1,11 @@
-"""The error rates on the page about statistics are the real ones, and stay within their limits."""
+"""The error rates in the appendix are the real ones, and stay within their limits."""
 
 import pytest
 
 from tests.support.docs.pages import ROOT
 from tests.support.statistics import error_rates as simulated
 
-PAGE = (ROOT / "docs/explanation/statistics.md").read_text()
+PAGE = (ROOT / "docs/appendix/accuracy.md").read_text()
 UNSEEN = ("outbreak of 900", "the same, plus 100", "Pareto 2.5 and normal, sd 0.1")
 """Ten runs of these often look normal. The page says so."""
 
