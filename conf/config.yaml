@@ -26,7 +26,7 @@ experiment:
 points: {}
 
 output:
-  tables: true # runs.parquet and steps.parquet
+  tables: true # verdicts, result tables, the report and paper/
   plots: true
   bands: null # true: curves show the spread of the runs; null: only with uncertain inputs
   time: {unit: step, per_step: 1, start: null} # what a step means, such as a day

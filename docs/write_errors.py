@@ -19,7 +19,7 @@ Each message says what went wrong and what to do. An error is handled in one of 
 - **degraded**: the experiment continues without the affected part, and warns you.
 - **fatal**: the command ends. Saved results are kept.
 
-Mistakes in keys, values, data files and names are not listed: they fail with [exit code 2](commands.md#exit-codes) before anything starts.
+Mistakes in keys, values, data files and names are not listed: they fail with [exit code 2](commands.md#exit-codes). Most are found before anything starts, but a misspelt metric may show only after the first runs.
 
 | Class in `sim_core/errors.py` | Cause | Handling | Exit code |
 |---|---|---|---|

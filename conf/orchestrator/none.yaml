@@ -1,2 +1,2 @@
-# Runs without a server, Prefect or Great Expectations. The same validation rules apply.
+# Runs without a server or Prefect. The same validation rules apply, but only your own expectations use Great Expectations.
 kind: none

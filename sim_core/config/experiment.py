@@ -69,7 +69,7 @@ class AdaptationConfig(Frozen):
     """Throttling when the machine is under load; see `adaptation` in summary.json."""
 
     enabled: bool = False
-    """Submit fewer and smaller batches while memory, CPU or disk space is low."""
+    """Submit fewer and smaller batches while memory or CPU is short, or the ledger's transactions are slow."""
 
 
 class LoggingConfig(Frozen):
@@ -192,7 +192,7 @@ class OutputConfig(Frozen):
     """Files written to the experiment's folder in addition to summary.json and config.yaml."""
 
     tables: bool = True
-    """Write `runs.parquet` and `steps.parquet`."""
+    """Compute verdicts and sensitivity indices, and write the result tables, the report and `paper/`."""
     plots: bool = True
     """Write plots."""
     bands: bool | None = None
