@@ -99,7 +99,20 @@ nav:
       - tutorial/your-own-model.md
       - tutorial/your-project.md
       - tutorial/whole-study.md
-      - tutorial/your-own-agent.md
+      - glossary.md
+  - Experiments:
+      - guides/sweep.md
+      - guides/answers.md
+      - guides/edit.md
+      - guides/compare.md
+      - guides/metrics.md
+      - guides/tables.md
+      - guides/analyse.md
+      - guides/uncertainty.md
+      - guides/calibrate.md
+      - guides/archive.md
+      - guides/python.md
+      - explanation/statistics.md
   - Your model:
       - reference/models.md
       - guides/reuse-and-checkpoints.md
@@ -107,45 +120,51 @@ nav:
       - guides/validation.md
       - guides/project.md
       - guides/speed.md
-  - Experiments:
-      - guides/sweep.md
-      - guides/edit.md
-      - guides/answers.md
-      - guides/compare.md
-      - guides/tables.md
-      - guides/metrics.md
-      - guides/analyse.md
-      - guides/uncertainty.md
-      - guides/calibrate.md
-      - guides/archive.md
-      - guides/python.md
-      - explanation/statistics.md
+      - explanation/adapter.md
   - Operation:
       - guides/services.md
       - guides/mlflow.md
       - guides/monitoring.md
       - guides/troubleshooting.md
       - guides/cluster.md
-      - guides/deploy.md
-      - guides/upgrade.md
+      - project/deployment.md
       - explanation/reliability.md
-      - explanation/performance.md
-      - explanation/adapter.md
-  - Built-in model:
-      - explanation/model.md
-      - explanation/studies.md
-      - reference/laws.md
-      - reference/metrics.md
-      - reference/detectors.md
-      - guides/traffic.md
-      - guides/plugins.md
   - Reference:
       - reference/commands.md
       - reference/configuration.md
+      - reference/settings.md
       - reference/api.md
+      - reference/input-tables.md
+      - reference/run-tables.md
+      - reference/results.md
+      - reference/recovery.md
+      - reference/archives.md
+      - reference/timing.md
+      - reference/services.md
       - reference/ledger.md
       - reference/errors.md
       - reference/limits.md
+  - The built-in model:
+      - built-in/first-experiment.md
+      - built-in/your-own-agent.md
+      - built-in/model.md
+      - built-in/studies.md
+      - built-in/laws.md
+      - built-in/metrics.md
+      - built-in/detectors.md
+      - built-in/experiments.md
+      - built-in/traffic.md
+      - built-in/plugins.md
+  - Upgrades:
+      - guides/upgrade.md
+      - releases/0.5.0.md
+      - releases/0.4.0.md
+      - releases/0.3.0.md
+      - releases/0.2.0.md
+  - Appendix:
+      - appendix/accuracy.md
+      - appendix/performance.md
+      - appendix/faults.md
   - Project:
       - README: project/readme.md
       - Changes: project/changelog.md
