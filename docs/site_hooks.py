@@ -22,8 +22,9 @@ PAGES = {
     "CHANGELOG.md": "project/changelog.md",
     "CONTRIBUTING.md": "project/contributing.md",
     "SECURITY.md": "project/security.md",
+    "deployments/README.md": "project/deployment.md",
 }
-"""Top-level pages and their paths on the site."""
+"""Pages outside docs/ and their paths on the site."""
 _FENCED = re.compile(r"^```.*?^```$", flags=re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"(!?\[[^\]]*\]\()([^)\s]+)(\))")
 
@@ -65,8 +66,8 @@ def place_of(link: str, origin: str) -> str | None:
 
     >>> place_of("../README.md", "docs/index.md")
     'project/readme.md'
-    >>> place_of("docs/explanation/model.md", "README.md")
-    'explanation/model.md'
+    >>> place_of("docs/built-in/model.md", "README.md")
+    'built-in/model.md'
     >>> place_of("LICENSE", "README.md")
     'source/LICENSE.txt'
     >>> place_of("https://example.org", "README.md")
