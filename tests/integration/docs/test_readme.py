@@ -8,14 +8,26 @@ import pandas as pd
 import pytest
 
 from tests.support.commands.program import Program
-from tests.support.docs.pages import README, assert_output_is_shown, follow_page
+from tests.support.docs.pages import (
+    README,
+    assert_output_is_shown,
+    blocks_of,
+    follow_line,
+    follow_page,
+)
 
 
-def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> None:
+def test_first_run_ends_with_verdicts(program: Program) -> None:
     alone = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
     done = program.run("run", "+study=quickstart", *alone)  # the nightly tests call `make run`
     assert done.returncode == 0, done.stderr
-    assert_output_is_shown(README, done.stdout)
+    assert "five-vote is worse" in done.stdout
+
+
+@pytest.mark.nightly
+def test_first_sweep_gives_its_answer(program):
+    (line,) = next(blocks_of(README)).lines
+    assert_output_is_shown(README, follow_line(program, line))
 
 
 def test_commands_of_the_readme_work(program: Program) -> None:

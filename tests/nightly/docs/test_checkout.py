@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from tests.support.commands.shell import Shell, copy_checkout
-from tests.support.docs.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
+from tests.support.docs.pages import README, ROOT, blocks_of, text_of
 
 pytestmark = [pytest.mark.timeout(3_600), pytest.mark.usefixtures("package_index")]
 DOCS = ROOT / "docs"
@@ -31,8 +31,9 @@ def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
 
 
 def test_first_commands_of_the_readme_print_its_verdicts(shell: Shell) -> None:
-    output = shell.run(f"{COLLECT}\n{next(blocks_of(README)).text}\ncommand -v quorumlab")
-    assert_output_is_shown(README, output)
+    (setup,) = (block.text for block in blocks_of(README) if block.text.startswith("make run"))
+    output = shell.run(f"{COLLECT}\n{setup}\ncommand -v quorumlab")
+    assert "five-vote is worse" in output
     assert output.endswith(f"{shell.folder}/.venv/bin/quorumlab\n")
 
 
