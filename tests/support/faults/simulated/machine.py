@@ -314,6 +314,9 @@ class Reader:
 class DiskPath:
     """Stands for the `pathlib.Path` of the folder, or of a file in it."""
 
+    parent = Path("/simulated")
+    """The workspace, which has no other files."""
+
     def __init__(self, disk: Disk, name: str = "") -> None:
         self.disk, self.name = disk, name
 
