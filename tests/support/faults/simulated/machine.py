@@ -13,6 +13,7 @@ import queue
 import random
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
+from pathlib import Path
 from typing import Any
 
 from greenlet import getcurrent, greenlet
