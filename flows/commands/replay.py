@@ -261,7 +261,7 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
         kept = files.keep(last, row.attempt, sender)
         for name in sorted(tables):
             file = table_file(name, descriptions(row.details))
-            write_whole(own / file, (kept / file).read_bytes())
+            write_whole(own / file, StoredFile(kept, file).read_bytes())
             console.print(f"the table {name} is restored", markup=False)
         if last.outputs is not None:
             delivery.deliver_missing(kept.name, last.outputs, kept)

@@ -67,7 +67,7 @@ def check_overrides(
         raise ConfigurationError(
             f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
-    if LAUNCHER in overrides:
+    if LAUNCHER in (overrides := list(overrides)):
         raise ConfigurationError(instead_of_submitit(overrides), key=LAUNCHER)
     others: list[str] = []
     field: dict[str, Path] = {}

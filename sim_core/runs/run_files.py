@@ -27,6 +27,8 @@ FAILURE = "failure.txt"
 """Says in its first line where and when a run has failed, and then why."""
 FAILED = ".failed"
 """End of the name of a folder with the files of a failed run."""
+TABLES = "tables/"
+"""Small ones need no files of their own, which count against the quotas of clusters."""
 KEY_DIGITS = 24
 PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
@@ -125,8 +127,10 @@ class RunFiles:
         folder = self.of(segment.run_key, segment.next_step, attempt)
         arriving = self._arriving(segment.run_key, *sender)
         _expect_inside([*segment.files, *segment.large_files])
-        if self.small.names(folder.name):
-            self.small.remove([folder.name])
+        tables = {name: each for name, each in segment.files.items() if name.startswith(TABLES)}
+        packed = tables if sum(map(len, tables.values())) <= MAX_BYTES else {}
+        if packed or self.small.names(folder.name):
+            self.small.put({folder.name: packed})
         try:
             hashes = {
                 name: hashlib.sha256(each).hexdigest() for name, each in segment.files.items()
@@ -134,7 +138,8 @@ class RunFiles:
             hashes |= {n: sha256_of_file(arriving / content_hash(n)) for n in segment.large_files}
             _make_room(folder, hashes)
             for name, content in segment.files.items():
-                write_whole(folder / name, content)
+                if name not in packed:
+                    write_whole(folder / name, content)
             for name in segment.large_files:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (arriving / content_hash(name)).rename(folder / name)

@@ -7,7 +7,7 @@ import os
 import sys
 import time
 import weakref
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Generator, Hashable
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -102,7 +102,7 @@ class Host:
 
     def ask(
         self, request: Request, poll: Callable[[], None], max_mb: float | None = None
-    ) -> Iterator[Response]:
+    ) -> Generator[Response]:
         """Put a request's `edits` into an unchanged copy, send it, and yield the responses.
 
         Raises:

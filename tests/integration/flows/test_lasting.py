@@ -159,3 +159,27 @@ def test_a_network_file_system_gets_a_rollback_journal_that_survives_a_kill(tmp_
     subprocess.run([sys.executable, "-c", code], check=True)
     assert Path("workspace/ledger.db-journal").exists()
     assert set(quorumlab.load("old").runs["state"]) == {"finished"}
+
+
+def test_small_tables_take_no_files_beside_an_output():
+    write(
+        {
+            "w.py": "def f(seed=0):\n print(1, file=open(f'{seed}.txt', 'w'))\n return {'x': 1, 'rows': [{'a': seed}]}"
+        }
+    )
+    assert (
+        attempt(
+            "--model",
+            "w.py:f",
+            "experiment.name=a",
+            "experiment.seeds=[3,4]",
+            "experiment.replicates=2",
+        ).code
+        == 0
+    )
+    assert not list(Path("workspace/run_files").rglob("*.parquet"))
+    done = quorumlab.load("a")
+    assert list(done.table("rows")["a"]) == [3, 4]
+    assert {"tables/rows.parquet", "written/3.txt"} <= done.files(done.runs["run_id"][0]).keys()
+    assert call("clean", "a", "--yes").code == 0
+    assert [path.name for path in Path("workspace/run_files").iterdir()] == ["small.db"]
