@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress
 from functools import cached_property, partial
 from pathlib import Path
@@ -150,7 +150,7 @@ class ModelProcess:
         max_mb: float | None = None,
         *,
         is_sent: bool = False,
-    ) -> Iterator[Response]:
+    ) -> Generator[Response]:
         """Send a request and yield the responses, calling `poll` periodically.
 
         Closing the generator before the last response kills the process.
