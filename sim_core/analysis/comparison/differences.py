@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import warnings
 from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -186,18 +185,14 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
 
     A factor makes Cohen's d unbiased (Hedges 1981). It is undefined for one degree of freedom.
     """
-    from scipy.special import stdtr, stdtrit
+    from scipy.special import stdtr, stdtrit  # SciPy's t tests take twenty times as long
 
     effect = None
-    if found.is_paired:  # SciPy's `ttest_rel` takes twenty times as long
-        method, apart, n = Method.PAIRED_T, values - baseline, found.n
-        mean = apart.mean()
-        error = math.sqrt(((apart - mean) ** 2).mean() * (n / (n - 1)) / n)
-        tail = (1 - (1 - alpha)) / 2
-        low, high = stdtrit(n - 1, [tail, 1 - tail]) * error + mean
-        p = 2 * stdtr(n - 1, -abs(mean / error))
-    else:
-        method, (low, high, p) = Method.WELCH, _welch(values, baseline, alpha)
+    method = Method.PAIRED_T if found.is_paired else Method.WELCH
+    mean, error, freedom = (_paired if found.is_paired else _welch)(values, baseline)
+    tail = (1 - (1 - alpha)) / 2
+    low, high = stdtrit(freedom, [tail, 1 - tail]) * error + mean
+    p = 2 * stdtr(freedom, -abs(mean / error))
     degrees = found.n - 1 if found.is_paired else found.n + found.n_baseline - 2
     if degrees > 1 and found.difference is not None and found.sd:
         half = degrees / 2
@@ -207,15 +202,22 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
     return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
 
 
-def _welch(values: Values, baseline: Values, alpha: float) -> tuple[float, float, float]:
-    """Return the ends of the interval, and the p-value."""
-    from scipy import stats
+def _paired(values: Values, baseline: Values) -> tuple[float, float, float]:
+    """Return the mean difference, its standard error, and the degrees of freedom."""
+    apart = values - baseline
+    return apart.mean(), math.sqrt(_variance_of_mean(apart)), len(apart) - 1
 
-    with warnings.catch_warnings():  # the caller handles constant values
-        warnings.filterwarnings("ignore", "Precision loss", RuntimeWarning)
-        test = stats.ttest_ind(values, baseline, equal_var=False)
-    low, high = test.confidence_interval(1 - alpha)
-    return float(low), float(high), float(test.pvalue)
+
+def _welch(values: Values, baseline: Values) -> tuple[float, float, float]:
+    """Return the same for independent samples, whose variances may differ."""
+    one, other = _variance_of_mean(values), _variance_of_mean(baseline)
+    freedom = (one + other) ** 2 / (one**2 / (len(values) - 1) + other**2 / (len(baseline) - 1))
+    return values.mean() - baseline.mean(), math.sqrt(one + other), freedom
+
+
+def _variance_of_mean(values: Values) -> float:
+    n = len(values)
+    return float(((values - values.mean()) ** 2).mean() * (n / (n - 1)) / n)
 
 
 def _exact(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
