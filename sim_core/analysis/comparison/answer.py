@@ -160,7 +160,8 @@ def _of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Ans
     factors = [factor.name for factor in sweep.layout.factors]
     names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
     heading = f"How do the results{' at the last step' * report.is_last_step} depend on {names}?"
-    legend = BRACKETS if sweep.layout.is_grid and sweep.responses[0].shown else ""
+    has_brackets = any(response.shown for response in sweep.responses[:n_told])
+    legend = BRACKETS if sweep.layout.is_grid and has_brackets else ""
     notes = tuple(filter(None, [*_notes_on_sweep(sweep), legend]))
     return Answer(heading, (*_said_once(statements), *further), notes, legend)
 
