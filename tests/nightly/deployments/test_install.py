@@ -52,7 +52,8 @@ def shell(tmp_path_factory):
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
 def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, source, tmp_path):
-    url = {"wheel": wheel.as_uri(), "git": f"git+{shell.folder.as_uri()}"}[source]
+    in_git = f"git+file://localhost{shell.folder}"  # pip 24.0 needs the host
+    url = {"wheel": wheel.as_uri(), "git": in_git}[source]
     (tmp_path / "bank.py").write_text(MODEL)
     frozen = shell.run(f"""
         {ACTIVATE}
