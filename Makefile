@@ -13,7 +13,7 @@ SEQUENCES ?= 2000
 PYTEST    := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # Integration tests wait for servers a third of their time, so they get one more worker.
 WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
-WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/integration tests/nightly
+WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
 

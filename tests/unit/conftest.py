@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import socket
-import sys
+import subprocess
 from collections.abc import Iterator
 from multiprocessing.process import BaseProcess
 from pathlib import Path
@@ -11,25 +12,32 @@ from typing import Any
 
 import pytest
 
-STARTS = {"subprocess.Popen", "os.fork", "os.posix_spawn", "os.system"}
 ALLOWED = ("git", "uname")  # an experiment records its commit and platform
-_guarding = False
 
 
-def _refuse(event: str, args: tuple[Any, ...]) -> None:
-    if not _guarding:
-        return
-    if event in STARTS and str(args[0]) not in ALLOWED:
-        raise AssertionError(f"a unit test starts a process: {args[0]}")
-    if event == "socket.bind" and args[0].family in (socket.AF_INET, socket.AF_INET6):
-        raise AssertionError(f"a unit test starts a server on {args[1]}")
+def _refuse(*what: object, **_: object) -> None:
+    raise AssertionError(f"a unit test starts a process or a server: {what}")
 
 
-def _refuse_start(process: BaseProcess) -> None:
-    raise AssertionError(f"a unit test starts a process: {process.name}")
+def _guard(patch: pytest.MonkeyPatch) -> None:
+    """Replace the ways to start either. An audit hook would slow down every call of `id`."""
+    start, bind = subprocess.Popen.__init__, socket.socket.bind
 
+    def start_allowed(self: Any, args: Any, *more: Any, **options: Any) -> None:
+        if args[0] not in ALLOWED:
+            _refuse(args)
+        start(self, args, *more, **options)
 
-sys.addaudithook(_refuse)
+    def bind_locally(self: socket.socket, address: Any) -> None:
+        if self.family in (socket.AF_INET, socket.AF_INET6):
+            _refuse(address)
+        bind(self, address)
+
+    patch.setattr(subprocess.Popen, "__init__", start_allowed)
+    patch.setattr(socket.socket, "bind", bind_locally)
+    patch.setattr(BaseProcess, "start", _refuse)
+    for name in ("fork", "system"):
+        patch.setattr(os, name, _refuse)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -44,13 +52,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     """Refuse new processes and servers while a test of this folder runs, and its fixtures."""
-    global _guarding
     if Path(__file__).parent not in item.path.parents:
         return (yield)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(BaseProcess, "start", _refuse_start)
-        _guarding = True
-        try:
-            return (yield)
-        finally:
-            _guarding = False
+        _guard(patch)
+        return (yield)

@@ -16,7 +16,9 @@ from pathlib import Path
 import pytest
 
 WITHOUT_LINUX = """
-import importlib, os, sys
+import gc, importlib, os, sys
+
+gc.set_threshold(100_000, 20, 20)  # imports take less time
 
 def remove(module, names):
     module = importlib.import_module(module)
@@ -148,7 +150,7 @@ print(runs.to_json(orient="records"))
 
 
 def sweep_of(python, *keys):
-    done = python("-c", SWEEP, *keys, *ALONE, "output.tables=false")
+    done = python("-c", SWEEP, *keys, *ALONE, "output.tables=false", "validation=off")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 

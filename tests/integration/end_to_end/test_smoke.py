@@ -18,10 +18,10 @@ def test_a_killed_experiment_resumes_and_ends_as_if_undisturbed(tmp_path: Path) 
     for program in (undisturbed, killed):
         program.folder.mkdir()
     try:
-        done = undisturbed.run(*EXPERIMENT, "executor=inline")
+        done = undisturbed.run(*EXPERIMENT, "executor=inline", "validation=off")
         assert done.returncode == 0, done.stderr
 
-        command = killed.start(*EXPERIMENT, "executor=processes")
+        command = killed.start(*EXPERIMENT, "executor=processes", "executor.num_cpus=1")
         killed.wait_for(command, lambda: killed.query("SELECT count(*) FROM block") > [(50,)])
         kill_everything(command)
         assert killed.run("resume", "smoke").returncode == 0

@@ -49,7 +49,9 @@ def install(wheel: Path, folder: Path, extra: str = "") -> Program:
     environment, empty = folder / "environment", folder / "empty"
     venv.create(environment, symlinks=True)
     pip = [sys.executable, "-m", "pip", "--python", environment]
-    subprocess.run([*pip, "install", "--quiet", "--no-index", "--no-deps", wheel], check=True)
+    compiling = "--compile" if sys.dont_write_bytecode else "--no-compile"
+    offline = ("--quiet", "--no-index", "--no-deps")
+    subprocess.run([*pip, "install", *offline, compiling, wheel], check=True)
     site = Path(sysconfig.get_path("purelib", "venv", {"base": str(environment)}))
     (ours,) = distributions(path=[str(site)])
     for package in map(distribution, required_by(ours, extra)):

@@ -8,6 +8,7 @@ import copy
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
 from functools import cache, lru_cache
+from importlib.metadata import Distribution
 
 import threadpoolctl
 import typer
@@ -15,7 +16,7 @@ from hydra._internal import defaults_list
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
 from hydra.core.config_store import ConfigStore
 from hydra.core.override_parser.overrides_parser import OverridesParser
-from omegaconf import OmegaConf
+from omegaconf import OmegaConf, base
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
 from sqlalchemy.util import LRUCache
@@ -32,6 +33,8 @@ def install_caches():
     _remember_merged_files()
     _skip_unused_choices()
     _remember_thread_pools()
+    _remember_package_metadata()
+    _remember_interpolations()
 
 
 def _share_compiled_sql():
@@ -121,3 +124,22 @@ def _remember_thread_pools():
         return empty.lib_controllers
 
     controller._load_libraries = lambda self: self.lib_controllers.extend(pools(len(sys.modules)))
+
+
+def _remember_package_metadata():
+    """A package's version takes parsing its whole description. The key is the file's text."""
+    parsed, parse = {}, Distribution.metadata.fget
+
+    def parse_once(package):
+        if not (text := package.read_text("METADATA")):
+            return parse(package)
+        if text not in parsed:
+            parsed[text] = parse(package)
+        return parsed[text]
+
+    Distribution.metadata = property(parse_once)
+
+
+def _remember_interpolations():
+    """OmegaConf parses a text such as `${a.b}` each time that it is read."""
+    base.parse = lru_cache(maxsize=1_000)(base.parse)

@@ -27,11 +27,11 @@ USUAL = {}
 class WarmPython:
     """An interpreter that has executed `code`. A function `after_fork` in it prepares each fork."""
 
-    def __init__(self, code, environment):
+    def __init__(self, code, environment, python=sys.executable):
         self._channel, theirs = socket.socketpair()
         with theirs:
             self._server = subprocess.Popen(
-                [sys.executable, "-P", SCRIPT, "serve", str(theirs.fileno()), code],
+                [python, "-P", SCRIPT, "serve", str(theirs.fileno()), code],
                 env=environment,
                 cwd=SCRIPT.parent,
                 stdin=subprocess.PIPE,  # so that its streams are of the kind that forks get
@@ -91,6 +91,9 @@ def start_process(argv, *, env, is_cold=False, **options):
     if IS_POSSIBLE and USUAL and not is_cold and _read_at_start(env) == _read_at_start(USUAL):
         if argv[0] == str(COMMAND):
             return _with_quorumlab().start(*argv, env=env, **options)
+        if argv[0].endswith("/bin/quorumlab"):  # of another installation
+            python = Path(argv[0]).with_name("python")
+            return _with_quorumlab(python).start(*argv, env=env, **options)
         if argv[:2] == [sys.executable, "-c"]:
             return _with_quorumlab().start(*argv[1:], env=env, **options)
     return subprocess.Popen(argv, env=env, start_new_session=True, **options)
@@ -112,9 +115,10 @@ def _read_at_start(environment):
 
 
 @cache
-def _with_quorumlab():
+def _with_quorumlab(interpreter=sys.executable):
     preload = str(Path(__file__).with_name("preload.py"))
     code = f"import runpy; after_fork = runpy.run_path({preload!r})['preload']()"
-    python = WarmPython(code, {k: v for k, v in USUAL.items() if not k.startswith("PREFECT_")})
+    variables = {k: v for k, v in USUAL.items() if not k.startswith("PREFECT_")}
+    python = WarmPython(code, variables, interpreter)
     atexit.register(python.close)
     return python

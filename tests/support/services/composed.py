@@ -16,7 +16,7 @@ from typing import Any
 import psycopg
 import yaml
 
-from tests.support.commands.program import POLL_SECONDS, kill_everything
+from tests.support.commands.program import kill_everything
 from tests.support.services.ports import free_port
 from tests.support.services.refusing_proxy import proxy_variables
 from tests.unit.deployments.manifests import DEPLOYMENTS, ROOT, image_settings, read_settings
@@ -91,10 +91,14 @@ class Composed:
         del placed["NUMBA_CACHE_DIR"]  # all tests share compiled code
         return placed | {
             "PATH": f"{PROGRAMS}:{os.environ['PATH']}",
-            "PYTHONPATH": f"{DEPLOYMENTS / 'package'}:{ROOT}",
+            "PYTHONPATH": f"{DEPLOYMENTS / 'package'}:{ROOT}:{os.environ['PYTHONPATH']}",
             "LANG": "C.UTF-8",
             **proxy_variables(),
         }
+
+    def working_folder(self, service: str) -> str:
+        """Return the folder in which the commands of a service run."""
+        return self.placed(self.services[service].get("working_dir", "/app"))
 
     def start(self, service: str) -> None:
         """Start a service when its dependencies are ready."""
@@ -107,7 +111,7 @@ class Composed:
         with self.log(service).open("a") as output:
             self.processes[service] = subprocess.Popen(
                 [self.placed(word) for word in self.services[service]["command"]],
-                cwd=self.placed(self.services[service].get("working_dir", "/app")),
+                cwd=self.working_folder(service),
                 env=self.environment(service),
                 stdin=subprocess.DEVNULL,
                 stdout=output,
@@ -120,7 +124,7 @@ class Composed:
         """Run a command in the environment of a service; return its output."""
         done = subprocess.run(
             argv,
-            cwd=ROOT,
+            cwd=self.working_folder(service),
             env=self.environment(service),
             capture_output=True,
             text=True,
@@ -138,7 +142,7 @@ class Composed:
         while subprocess.run(check, env=environment, capture_output=True, check=False).returncode:
             assert process.poll() is None, self.log(service).read_text()
             assert time.monotonic() < end, self.log(service).read_text()
-            time.sleep(POLL_SECONDS)  # between two checks
+            time.sleep(2)  # each check starts an interpreter
 
     def log(self, service: str) -> Path:
         """Return the path of a service's log."""

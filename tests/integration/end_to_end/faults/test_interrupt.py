@@ -12,7 +12,7 @@ from tests.support.faults.experiment import command, is_stopped, start_with
 
 STEPS = 600  # segments of more than fit into a socket: the worker is not done before the signal
 OPTIONS = (
-    *("orchestrator=none", "output.plots=false", "tracking=off"),
+    *("orchestrator=none", "output.plots=false", "tracking=off", "output.tables=false"),
     f"simulation.steps={STEPS}",
 )
 

@@ -26,6 +26,7 @@ def project(wheel, tmp_path_factory):
     assert done.returncode == 0, done.stderr
     program.environment |= {"PREFECT_HOME": str(program.folder / "prefect_home"), "COLUMNS": "200"}
     program.folder /= "fishery"
+    del program.environment["PYTHONPATH"]  # from here on, its commands start warm
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
     for arguments in (["init"], ["add", "."], ["commit", "-m", "Start the project"]):
         subprocess.run([*git, *arguments], cwd=program.folder, check=True, capture_output=True)

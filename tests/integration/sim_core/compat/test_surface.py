@@ -13,7 +13,8 @@ from tests.support.docs.pages import ROOT
 from tests.support.surface import record
 
 RELEASES = {
-    f.stem: yaml.safe_load(f.read_text()) for f in ROOT.glob("tests/support/surface/*.yaml")
+    f.stem: yaml.load(f.read_text(), yaml.CSafeLoader)
+    for f in ROOT.glob("tests/support/surface/*.yaml")
 }
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
@@ -110,8 +111,9 @@ def test_every_key_of_every_choice_is_accepted(release, tmp_path, monkeypatch):
             groups.setdefault(choice.partition("=")[0], []).append(choice)
     rounds = range(max(map(len, groups.values())))  # composing is slow: take all groups at once
     commands = [[choices[n % len(choices)] for choices in groups.values()] for n in rounds]
-    commands += [[choice] for choice in keys if choice.startswith("model")]
+    commands[0].insert(0, "")  # the keys that need no choice
+    commands += [["", choice] for choice in keys if choice.startswith("model")]
     for choices in commands:
-        given = [*keys[""], *(word for choice in choices for word in (choice, *keys[choice]))]
+        given = [word for choice in choices for word in (choice, *keys[choice]) if word]
         config, _ = compose_experiment([REQUIRED.get(word, word) for word in given])
         assert config.experiment.replicates == 5

@@ -22,7 +22,7 @@ def _project(tmp_path, monkeypatch):
 
 
 def test_study_gives_what_the_model_gives_by_hand():
-    done = quorumlab.run("+study=example", *QUICK, *SMALL, "validation=off")
+    done = quorumlab.run("+study=example", *QUICK, *SMALL, "validation=off", "check_seed=false")
     assert list(done.runs.label) == ["plain", "witness"]
     network = runpy.run_path("model.py")["Network"]
     for run in done.runs.itertuples():
