@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -129,7 +128,7 @@ def delete_parts(
     ResultFolder(workspace.experiment(name)).remove()
     for job in jobs_of(workspace.folder, name):
         if not job.is_active():
-            shutil.rmtree(job.folder)
+            job.remove()
     checkpoints = CheckpointFolder(workspace.checkpoints)
     remove_garbage(ledger, checkpoints, name)
     remove = partial(remove_files, workspace.folder, note=partial(print_note, console))

@@ -138,7 +138,7 @@ def _run(job: Job, reporter: _Reporter) -> None:
         if config.ledger.kind == "sqlite":
             open_engine(workspace.database, config.ledger).dispose()
             stack.enter_context(offering_snapshot(workspace.database, reporter.warn))
-        executor = stack.enter_context(executor_on_nodes(config.executor, job.folder / "ray"))
+        executor = stack.enter_context(executor_on_nodes(config.executor, job.ray_logs))
         changes = {"executor": executor, **_without_shared_files(config, reporter)}
         # The workers of Ray and other jobs would count as programs that are in the way.
         changes["alerts"] = config.alerts.model_copy(update={"cpu_percent": 100.0})

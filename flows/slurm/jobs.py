@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shlex
+import shutil
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -59,6 +60,11 @@ class Job:
         return self.folder.parents[1]
 
     @property
+    def ray_logs(self) -> Path:
+        """The folder for the logs of a Ray that has failed."""
+        return self.folder / "ray"
+
+    @property
     def submission(self) -> Submission:
         """Its id and its experiment."""
         return Submission(**self._read("submission"))
@@ -105,6 +111,15 @@ class Job:
     def stored(self) -> dict[str, Any]:
         """Return the same as plain values."""
         return self._read("study")
+
+    def remove(self) -> None:
+        """Remove its records and Ray's logs. A file that a user has put beside them stays."""
+        if self.ray_logs.exists():
+            shutil.rmtree(self.ray_logs)
+        for name in ("submission", "progress", "study"):
+            (self.folder / f"{name}.json").unlink(missing_ok=True)
+        if not any(self.folder.iterdir()):
+            self.folder.rmdir()
 
     def _read(self, name: str) -> dict[str, Any]:
         try:

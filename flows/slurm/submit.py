@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import os
 import shlex
-import shutil
 import sys
 import threading
 import time
@@ -66,7 +65,7 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     try:
         number = client.sbatch(options, _script(job)) if own is None else os.environ["SLURM_JOB_ID"]
     except BaseException:
-        shutil.rmtree(job.folder)
+        job.remove()
         raise
     job.note(Submission(number, plan.name))
     if own is not None:

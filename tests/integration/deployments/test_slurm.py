@@ -3,11 +3,13 @@
 import shlex
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
+from quorumlab.flows.slurm.jobs import Job, JobProgress, Submission
 from tests.support.commands.inline import call
-from tests.support.commands.projects import write
+from tests.support.commands.projects import ran, write
 from tests.support.hosts.herd import Herd
 from tests.support.hosts.slurm import NODES, QUICK, slurm
 
@@ -77,3 +79,15 @@ def test_mistake_is_refused_before_a_job_exists(word, advice, monkeypatch, tmp_p
     done = call("run", "--model", "model.py:simulate", "executor=slurm", word)
     assert (done.code, advice in done.err) == (2, True), done.err
     assert not list(tmp_path.rglob("jobs"))
+
+
+@pytest.mark.usefixtures("_project")
+def test_clean_leaves_a_users_file_in_the_folder_of_a_job():
+    ran("--model", "model.py:simulate", "check_seed=false", name="done")
+    for job in map(Job, (Path("workspace/jobs/1-1"), Path("workspace/jobs/2-1"))):
+        job.note(Submission("7", "done"))
+        job.note(JobProgress("done", has_results=True))
+        write({job.ray_logs / "n1/raylet.out": "failed"})
+    write({"workspace/jobs/2-1/notes.txt": "ask about n1"})
+    assert call("clean", "done", "--yes").code == 0
+    assert sorted(path.name for path in Path("workspace/jobs").rglob("*")) == ["2-1", "notes.txt"]
