@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
+from types import SimpleNamespace
 from urllib.parse import unquote
 
 import pytest
@@ -82,7 +83,10 @@ def test_command_of_the_guide_fetches_a_data_set(
 
 
 @pytest.mark.parametrize("change", [lambda real: b"x" + real[1:], lambda real: real * 2])
-def test_other_content_is_refused_and_not_kept(mirror: Mirror, tmp_path: Path, change) -> None:
+def test_other_content_is_refused_and_not_kept(
+    mirror: Mirror, tmp_path: Path, change, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pooch.core.time", SimpleNamespace(sleep=lambda _: None))  # between tries
     ((name, sha256),) = SMTP.files.items()
     address = f"/{SMTP.repository}/{SMTP.commit}/{SMTP.upstream}{name}"
     mirror.files[address] = change(mirror.files[address])

@@ -116,7 +116,7 @@ def test_fit_of_twice_the_way_out():
     prior = "calibrate.factors={parameters.out: {low: 0, high: 30}}"
     quick = [f"{key}={value}" for key, value in QUICK.items()]
     fit = quorumlab.calibrate(
-        *TRIP[2:], prior, *quick, model="m.py:f", data=Path("d.csv"), runs=400
+        *TRIP[2:], prior, *quick, "isolation=none", model="m.py:f", data=Path("d.csv"), runs=400
     )
     found = fit.estimates.loc["parameters.out"]
     assert [found["low"], found["high"]] == pytest.approx([9.02, 10.98], abs=0.3)

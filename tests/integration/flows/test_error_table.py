@@ -141,7 +141,7 @@ class Killer(OutcomeListener):
 @causes(WorkerDied)
 def worker_is_killed(scene: Scene) -> str:
     one = ("executor=processes", "executor.num_cpus=1", "simulation.steps=1000")
-    return warning_of(scene.run(*one, listener=Killer())).partition(";")[0]
+    return warning_of(scene.run(*one, "validation=off", listener=Killer())).partition(";")[0]
 
 
 @causes(ExecutorStartError)

@@ -33,6 +33,7 @@ MODEL = """
         return {"y": (x - centre) ** 2}
 """
 QUICK = ("executor=inline", "tracking=off", "output.plots=false", "validation=off")
+ONLY_RUNS = (*QUICK, "check_seed=false", "output.tables=false")
 
 
 @pytest.fixture
@@ -116,10 +117,12 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
 
 @pytest.mark.usefixtures("models")
 @pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
-@pytest.mark.parametrize(("words", "steps"), [([], [4]), (["collect.every=2"], [0, 2, 4])])
+@pytest.mark.parametrize(
+    ("words", "steps"), [(QUICK, [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])]
+)
 def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
     grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
-    ours = pd.DataFrame(run(*QUICK, *words, model=BoltzmannWealth, parameters=grid, steps=4))
+    ours = pd.DataFrame(run(*words, model=BoltzmannWealth, parameters=grid, steps=4))
     rows = mesa.batch_run(BoltzmannWealth, grid, max_steps=6, data_collection_period=1)
     theirs = pd.DataFrame([row for row in rows if row["Step"] in steps])
     pd.testing.assert_frame_equal(ours, theirs, check_like=True)
@@ -151,8 +154,8 @@ def test_rows_never_join_different_collections():
     write({"twice.py": twice})
     call = {"model": "twice.py:Twice", "parameters": {"w": 0}, "steps": 3, "replicates": 1}
     with pytest.raises(UserError, match=r"Use collect\.every=1"):
-        list(run(*QUICK, "collect.every=2", **call))
-    assert [(r["all"], r["w"]) for r in run(*QUICK, "collect.every=1", **call)] == [
+        list(run(*ONLY_RUNS, "collect.every=2", **call))
+    assert [(r["all"], r["w"]) for r in run(*ONLY_RUNS, "collect.every=1", **call)] == [
         (2, 2),
         (4, 4),
         (6, 6),

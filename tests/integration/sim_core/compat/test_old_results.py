@@ -19,7 +19,8 @@ def _environment():
 
 
 def test_settings_of_the_model_give_the_old_numbers_also_after_a_resume(tmp_path):
-    run(*cases.BASE, "simulation.steps=23", points=cases.MODEL, workspace=tmp_path, quiet=True)
+    halfway = ("simulation.steps=23", "output.tables=false")
+    run(*cases.BASE, *halfway, points=cases.MODEL, workspace=tmp_path, quiet=True)
     done = run(*cases.BASE, points=cases.MODEL, workspace=tmp_path, quiet=True)
     assert cases.figures(done) == EXPECTED["model"]
     assert call("verify", done.name, "--workspace", str(tmp_path)).code == 0

@@ -168,6 +168,8 @@ def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
 
 
 ASK = "import ray, sys; ray.init(sys.argv[1], log_to_driver=False); print(ray.is_initialized())"
+WRONG_TOKEN = {"RAY_AUTH_TOKEN": "f" * 64, "RAY_NUM_REDIS_GET_RETRIES": "2"}
+"""By default, Ray tries it 20 times, a second apart."""
 
 
 def test_ray_asks_for_a_token_that_this_process_alone_knows() -> None:
@@ -183,7 +185,7 @@ def test_ray_asks_for_a_token_that_this_process_alone_knows() -> None:
                 text=True,
                 check=False,
             )
-            for changes in ({}, {"RAY_AUTH_TOKEN": "f" * 64})
+            for changes in ({}, WRONG_TOKEN)
         )
     assert with_token.stdout == "True\n", with_token.stderr
     assert without.returncode != 0

@@ -179,6 +179,8 @@ def test_workspace_opens_whole_after_a_killed_migration(used):
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
     used, release, tmp_path_factory, monkeypatch
 ):
+    # Each experiment starts its own workers. test_archive.py has several at once.
+    monkeypatch.setattr("quorumlab.tasks.execution.open_executor.usable_processors", lambda: 1)
     folder = tmp_path_factory.mktemp("study")
     done = call(
         "reproduce", str(ARCHIVES / f"{release}-study.zip"), str(folder), "--yes", columns=400
