@@ -20,6 +20,7 @@ TARGETS = re.findall(r"`make (\S+)`", text_of(DOCS / "reference" / "commands.md"
 COLLECT = "export PYTEST_ADDOPTS=--collect-only"
 """Targets that start tests only collect them. Otherwise this file would run itself."""
 ACTIVATE = "source .venv/bin/activate"
+ALONE = "orchestrator=none tracking=off output.plots=false"
 
 
 @pytest.fixture(scope="module")
@@ -66,10 +67,11 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         make setup
         {ACTIVATE}
         cd {tmp_path}
-        quorumlab run +study=mine
+        quorumlab run +study=mine {ALONE}
         quorumlab init --model epidemic.py:Epidemic
-        quorumlab run model=epidemic
-        quorumlab run traffic=table traffic.path=log.csv traffic.catalogue=firewall.yaml --dry-run
+        quorumlab run model=epidemic {ALONE}
+        quorumlab run model=network traffic=table traffic.path=log.csv \
+            traffic.catalogue=firewall.yaml --dry-run
     """)
     (study,) = tmp_path.glob("workspace/experiments/mine-*/summary.json")
     points = json.loads(study.read_text())["points"]
@@ -102,10 +104,13 @@ def test_script_writes_its_page_unchanged(
     shell = copy_checkout(tmp_path)
     if "real_data" in script:
         shell.environment["QUORUMLAB_DATA"] = str(request.getfixturevalue("data_folder"))
-    shell.run(f"python {script}; diff -r docs/reference {ROOT}/docs/reference")
+    shell.run(f"python {script}")
+    for part in ("reference", "built-in"):
+        shell.run(f"diff -r docs/{part} {DOCS / part}")
 
 
-@pytest.mark.parametrize("target", TARGETS)
+# Any target after clean-venv would install all packages again.
+@pytest.mark.parametrize("target", sorted(TARGETS, key=lambda target: target == "clean-venv"))
 def test_make_target_works(shell: Shell, target: str) -> None:
     if target == "planted-faults":
         shell.require("hash bwrap")

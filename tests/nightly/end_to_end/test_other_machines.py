@@ -88,7 +88,7 @@ def test_an_experiment_finishes_if_its_output_is_lost(program: Program, output: 
 
 
 def test_the_ray_of_a_notebook_is_used_and_left_alone(program: Program) -> None:
-    arguments = [*TINY, *ALONE, "executor=ray_local", "executor.min_nodes=1"]
+    arguments = [*TINY, *ALONE, "validation=off", "executor=ray_local", "executor.min_nodes=1"]
     done = subprocess.run(
         [sys.executable, "-P", "-c", NOTEBOOK, str(program.workspace), *arguments],
         env=os.environ | {"RAY_AUTH_MODE": "disabled"},

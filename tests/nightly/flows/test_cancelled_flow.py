@@ -1,13 +1,14 @@
 """`reconcile` leaves an experiment alone whose flow somebody has cancelled."""
 
+import signal
 import sys
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from prefect.client.orchestration import get_client
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from prefect.states import Cancelled
-
-from tests.support.docs.pages import execute
 
 DEPLOYED = """
 import os
@@ -33,8 +34,8 @@ def test_cancelled_experiment_is_not_resumed(program, prefect_api):
 
 @pytest.mark.timeout(600)
 def test_cancelled_experiment_of_the_deployment_is_not_resumed(program, prefect_api):
-    (program.folder / "flow.py").write_text(DEPLOYED)
-    execute(program, "sh", "-c", f"! {sys.executable} flow.py")
+    killed = replace(program, command=Path(sys.executable)).run("-c", DEPLOYED)
+    assert killed.returncode == -signal.SIGKILL, killed.stderr
     expect_to_stay_cancelled(program, prefect_api, "unnamed")
 
 

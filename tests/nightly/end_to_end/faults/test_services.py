@@ -156,6 +156,13 @@ def start_until_stopped(program: Program, *overrides: str) -> subprocess.Popen[s
     return process
 
 
+def stopped_children(process: subprocess.Popen[str]) -> list[psutil.Process]:
+    try:
+        return list(filter(is_stopped, psutil.Process(process.pid).children(recursive=True)))
+    except psutil.NoSuchProcess:  # `wait_for` then shows its output
+        return []
+
+
 def resume(process: subprocess.Popen[str]) -> tuple[int, str]:
     """Continue a stopped process; return its exit code and output."""
     process.send_signal(signal.SIGCONT)
@@ -247,8 +254,11 @@ def test_mlflow_may_go_away(tmp_path: Path, undisturbed: dict[str, Any], point: 
     try:
         program = Program(tmp_path, {"QUORUMLAB_FAULT": f"{point}:stop:{tmp_path / 'once'}"})
         overrides = ("tracking=mlflow_server", f"tracking.uri={url}", "orchestrator=none")
-        process = start_until_stopped(program, *overrides)
+        process = program.start(*command(program, *overrides))
+        program.wait_for(process, lambda: is_stopped(process) or bool(stopped_children(process)))
         kill_everything(mlflow)
+        for publisher in stopped_children(process):  # a slow simulation has started one
+            publisher.resume()
         code, output = resume(process)
         assert code == 0, output
         mlflow = start_mlflow(port, database)

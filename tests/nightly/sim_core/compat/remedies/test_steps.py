@@ -149,13 +149,17 @@ def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, projec
         new.run("down")
 
 
-def test_register_renews_the_deployments_of_an_own_server(v030, own_server, tmp_path, monkeypatch):
+def test_register_renews_the_deployments_of_an_own_server(
+    v030, own_server, tmp_path, monkeypatch, pytestconfig
+):
     def form():
         (found,) = (each for each in own_server("deployments") if each["name"] == "mine")
         return found["parameter_openapi_schema"]["properties"]
 
     write(MODEL | {"conf/model/mine.yaml": "program: m.py:f"})
     execute("python", *REGISTER, PYTHONPATH=str(v030.package))
+    (refused,) = pytestconfig.stash[PROXY].take_requests()  # that release asks for types of pools
+    assert refused.startswith("CONNECT raw.githubusercontent.com:")
     assert "seeds" not in form()
     execute("python", *REGISTER)
     assert "seeds" in form()

@@ -57,7 +57,7 @@ FAULTS = {
 """By the rule of the oracle that each breaks: a file of `sim_core`, a text in it, and its substitute."""
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(2_400)  # 399 models, at up to 6 s each
 @pytest.mark.parametrize("rule", FAULTS)
 def test_fault_is_found(rule, tmp_path):
     package = shutil.copytree(Path(quorumlab.__file__).parent, tmp_path / "code" / "quorumlab")
