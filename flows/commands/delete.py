@@ -65,7 +65,7 @@ def delete_named(
             raise UserError(f"{name!r} is not an experiment name; quorumlab status lists them")
         experiment = ledger.experiment(name)
         # An interrupted deletion leaves the folder, and a cancelled job its own.
-        if experiment is None and not (place.is_dir() or jobs_of(folder, name)):
+        if experiment is None and not (_is_left_over(ledger, place) or jobs_of(folder, name)):
             find_experiment(ledger, name)
         console.print(removals_table(_parts(ledger, name, place), "to delete"))
         if is_at_work(ledger.engine, name):
@@ -84,6 +84,12 @@ def delete_named(
         if kept:
             console.print(for_terminal(f"kept {kept}"), soft_wrap=True)
         end_left_runs(workspace.folder, partial(print_note, console))
+
+
+def _is_left_over(ledger: Ledger, place: Path) -> bool:
+    """Return whether a folder is no experiment's. On a disk that ignores case, `sir` may be `SIR`'s."""
+    others = (place.with_name(each.name) for each in ledger.experiments())
+    return place.is_dir() and not any(each.exists() and each.samefile(place) for each in others)
 
 
 def _what_stays(place: Path) -> str | None:

@@ -95,6 +95,38 @@ def test_table_beyond_its_limit_is_dropped_within_two_gigabytes():
     assert (done.code, "The table agents is not kept" in done.out) == (0, True), done
 
 
+RARELY = """
+    import sys, mesa
+
+    if tables := sys.modules.get("quorumlab_worker.reading.agent_tables"):
+        tables.MAX_BYTES = 100_000  # the rows of a few steps
+
+    class Town(mesa.Model):
+        def __init__(self, seed=0):
+            super().__init__(seed=seed)
+            mesa.Agent.create_agents(self, 100).set("cash", 0).set("owed", [])
+            self.agents[0].owed = [1.5] * 1_000
+            self.datacollector = mesa.DataCollector({"day": "steps"}, {"had": "cash"})
+
+        def step(self):
+            self.agents.set("cash", self.steps)
+            if self.steps % 20 == 1:
+                self.datacollector.collect(self)
+"""
+
+
+def test_only_the_table_that_is_beyond_its_limit_is_dropped():
+    write({"rarely.py": RARELY})
+    keys = (
+        "collect.attributes=[agents.cash,agents.owed]",
+        "simulation.steps=41",
+        "experiment.name=e",
+    )
+    done = attempt("--model", "rarely.py:Town", *TABLES[1:], *keys, "checkpoints=false")
+    assert re.findall(r"table (\w+) is not kept", done.out)[:1] == ["agent_attributes"], done
+    assert list(quorumlab.load("e").agents["cash"]) == [1] * 100 + [21] * 100 + [41] * 100
+
+
 def test_status_loads_no_run_and_deleted_ones_leave_no_rows(monkeypatch):
     assert attempt(*FUNCTION, "experiment.name=old", "experiment.replicates=7").code == 0
     with monkeypatch.context() as patch:
@@ -126,6 +158,8 @@ def test_names_that_differ_by_case_are_refused_only_where_they_share_a_folder():
     Path("workspace/experiments/sir").symlink_to("SIR")
     refused = attempt(*FUNCTION, "experiment.name=sir")
     assert (refused.code, "ignores case" in refused.err) == (2, True)
+    assert call("clean", "sir", "--yes").code == 2
+    assert Path("workspace/experiments/sir/summary.json").exists()
 
 
 def test_limit_of_memory_holds_where_only_root_may_ask_for_details(monkeypatch):

@@ -12,7 +12,7 @@ from typing import Any
 from ..hooks import is_from
 from ..messages import Request
 from ..protocol import NeedsWrapper, Values, doubt
-from ..reading.agent_tables import Block, Members, final_agents, tables_of
+from ..reading.agent_tables import Block, Members, final_agents, tables_within_limit
 from ..reading.attributes import (
     FROM_ATTRIBUTES,
     agents_in_arrays,
@@ -197,8 +197,9 @@ class Driver:
                 collectors[each.name] = unused = copy.copy(each.current)
                 unused.model_vars = each.collector.model_vars
                 notes_of(unused).pop("members", None)  # ours have every step
-        tables = tables_of(self.model, collectors, self.members.tables, self.every)
-        yield from (each for each in tables if each[0] not in self.members.too_large)
+        yield from tables_within_limit(
+            self.model, collectors, self.members, self.every, self.report
+        )
         yield from final_agents(self.model, spares)
         lost = [
             name

@@ -84,12 +84,26 @@ class Members:
             del self.tables[name]
 
     def expect_known(self, report: Report) -> None:
-        """Warn of lost tables, and of attributes that no member has had. Some only come with later agents."""
-        for name in sorted(self.too_large):
-            report.warn(TOO_LARGE | {"subjects": [name]})
+        """Warn of attributes that no member has had. Some only come with later agents."""
         if unknown := [name for name, is_known in self.is_known.items() if not is_known]:
             text = "No member had a value of {subjects}"
             report.warn(doubt("no-such-attribute", text, unknown, "Check collect.attributes."))
+
+
+def tables_within_limit(
+    model: Any, collectors: Values, members: Members, every: int | None, report: Report
+) -> Iterator[tuple[str, Table]]:
+    """Yield `tables_of` a model, without those that were given up. These get a warning."""
+    lost = set(members.too_large)
+    if collectors and (along := notes_on_agents(next(iter(collectors.values()))).get("members")):
+        # Then `agents` has the attributes of the collections, and not those of `members`.
+        if "agents" in lost - along.too_large:
+            lost = lost - {"agents"} | {"agent_attributes"}
+        lost |= along.too_large
+    for name in sorted(lost):
+        report.warn(TOO_LARGE | {"subjects": [name]})
+    tables = tables_of(model, collectors, members.tables, every)
+    yield from (each for each in tables if each[0] not in lost)
 
 
 def tables_of(

@@ -227,7 +227,15 @@ def estimated_bytes(values: Sequence[Any], depth: int = 0) -> float:
             )
         else:
             size += {"null": 0, "bool": 1, "int": 8, "float": 8}.get(_kind_of(type(value)), 4)
+    if (n_items := sum(map(_n_items, sample))) > len(sample):  # one list may be far the longest
+        return size * sum(map(_n_items, values)) / n_items
     return size * len(values) / max(1, len(sample))
+
+
+def _n_items(value: Any) -> int:
+    if type(value).__name__ == "ndarray":
+        return int(value.size) or 1
+    return (len(value) or 1) if type(value) in (list, tuple, dict, set) else 1
 
 
 def as_text(value: Any) -> str:

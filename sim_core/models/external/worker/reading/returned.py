@@ -9,7 +9,7 @@ from typing import Any
 
 from ..hooks import is_from
 from ..protocol import NeedsWrapper, Unusable, Values, doubt
-from .agent_tables import Block, Members, tables_of
+from .agent_tables import Block, Members, tables_within_limit
 from .attributes import FROM_ATTRIBUTES, all_attributes, named_attributes
 from .collections_log import clock_of
 from .collectors import collectors_of, newest
@@ -89,7 +89,7 @@ def _held_tables(
         members.expect_known(report)
         collectors = collectors_of(holder)
         expect_records(collectors, report)
-        yield from tables_of(holder, collectors, members.tables, every)
+        yield from tables_within_limit(holder, collectors, members, every, report)
 
 
 def _has_attributes(value: Any) -> bool:

@@ -282,3 +282,9 @@ def test_same_difference_in_every_pair(base, more, is_fact):
 @pytest.mark.parametrize("shape", WITHOUT_EFFECT | WITH_EFFECT)
 def test_rates_of_false_and_missed_effects(shape):
     expect_promised_rates(shape, 10, slack=0.15)
+
+
+def test_brackets_are_explained_if_only_a_later_metric_has_them():
+    runs = runs_of(lambda k, a: {"gap": 1.0 if a else np.nan, "count": 9 * a + k}, LINE)
+    lines = said(runs, metrics=("gap", "count")).splitlines()
+    assert [line.split()[0] for line in lines] == ["gap", "count", "Brackets"]
