@@ -6,6 +6,8 @@ import pytest
 from tests.support.calibration import curves, sbibm
 from tests.support.calibration.fitting import CASES, TOTALS, coverage, coverage_of_totals
 
+pytestmark = pytest.mark.timeout(3_600)
+
 
 @pytest.mark.parametrize("case", CASES)
 def test_intervals_cover_the_truth(case):
@@ -24,7 +26,6 @@ def test_posterior_with_a_fitted_sd_is_as_wide_as_the_reference(name, sd):
     assert 0.8 <= widths.min() <= widths.max() <= 1.5
 
 
-@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("task", sbibm.TASKS)
 def test_posterior_is_at_least_as_good_as_the_published_smc_abc(task, data_folder):
     if not (data_folder / "sbibm").is_dir():
