@@ -75,6 +75,14 @@ def pytest_unconfigure() -> None:
     atexit.register(gc.freeze)  # the last one would take seconds
 
 
+@pytest.fixture(scope="module", autouse=True)
+def _few_neighbours(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """pytest keeps a link to each folder that it has deleted, and a run links all its neighbours."""
+    for link in tmp_path_factory.getbasetemp().glob("*current"):
+        if link.is_symlink():
+            link.unlink()
+
+
 @pytest.fixture(scope="session")
 def make_config() -> Callable[..., NetworkConfig]:
     """Return a factory for small configurations with two campaigns."""

@@ -48,7 +48,7 @@ POINT = Cost(0.008, 0.04, 0.002)
 PUBLISHED_POINT = Cost(0.018, 0, 0.013)
 VALUE = Cost(1.5e-6, 0, 3e-6)
 """One value of a series, on its way from the ledger to `steps.parquet`."""
-REFERENCE_SECONDS = 0.12
+REFERENCE_SECONDS = 0.03
 """What the loop in `slowness` takes on the reference machine."""
 
 
@@ -62,7 +62,7 @@ class Totals:
 
 def slowness() -> float:
     """Return how many times slower than the reference machine this one runs Python just now."""
-    loops = [seconds_of(sum, (n * n for n in range(2_000_000))) for _ in range(3)]
+    loops = [seconds_of(sum, (n * n for n in range(500_000))) for _ in range(3)]
     return float(np.median(loops)) / REFERENCE_SECONDS
 
 

@@ -192,13 +192,13 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
     mean, error, freedom = (_paired if found.is_paired else _welch)(values, baseline)
     tail = (1 - (1 - alpha)) / 2
     low, high = stdtrit(freedom, [tail, 1 - tail]) * error + mean
-    p = 2 * stdtr(freedom, -abs(mean / error))
+    p = 2 * float(stdtr(freedom, -abs(mean / error)))
     degrees = found.n - 1 if found.is_paired else found.n + found.n_baseline - 2
     if degrees > 1 and found.difference is not None and found.sd:
         half = degrees / 2
         factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
         effect = factor * found.difference / found.sd
-    low, high, p = float(low), float(high), float(p)
+    low, high = float(low), float(high)
     return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
 
 

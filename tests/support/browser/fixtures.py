@@ -87,7 +87,7 @@ def services(chromium: str, tmp_path_factory: pytest.TempPathFactory) -> Iterato
 
 def serve(made: Program) -> Iterator[Program]:
     """Yield a program between `up` and `down`."""
-    made.environment["PREFECT_WORKER_QUERY_SECONDS"] = "1"
+    made.environment["PREFECT_WORKER_QUERY_SECONDS"] = "3"
     ports = ("--prefect-port", "--mlflow-port", "--dashboard-port", "--ray-port")
     up = made.run("up", *(word for name in ports for word in (name, str(free_port()))))
     assert up.returncode == 0, up.stdout + up.stderr

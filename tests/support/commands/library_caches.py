@@ -5,11 +5,12 @@ run without these caches.
 """
 
 import copy
+import importlib.metadata
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
 from functools import cache, lru_cache
-from importlib.metadata import Distribution
 
+import importlib_metadata
 import threadpoolctl
 import typer
 from hydra._internal import defaults_list
@@ -33,7 +34,8 @@ def install_caches():
     _remember_merged_files()
     _skip_unused_choices()
     _remember_thread_pools()
-    _remember_package_metadata()
+    for module in (importlib.metadata, importlib_metadata):  # the backport takes over once imported
+        _remember_package_metadata(module.Distribution)
     _remember_interpolations()
 
 
@@ -126,9 +128,9 @@ def _remember_thread_pools():
     controller._load_libraries = lambda self: self.lib_controllers.extend(pools(len(sys.modules)))
 
 
-def _remember_package_metadata():
+def _remember_package_metadata(kind):
     """A package's version takes parsing its whole description. The key is the file's text."""
-    parsed, parse = {}, Distribution.metadata.fget
+    parsed, parse = {}, kind.metadata.fget
 
     def parse_once(package):
         if not (text := package.read_text("METADATA")):
@@ -137,7 +139,7 @@ def _remember_package_metadata():
             parsed[text] = parse(package)
         return parsed[text]
 
-    Distribution.metadata = property(parse_once)
+    kind.metadata = property(parse_once)
 
 
 def _remember_interpolations():

@@ -16,7 +16,7 @@ from tests.support.commands.program import PATIENCE_SECONDS, Program, call_prefe
 ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}
 LATER = {"type": "SCHEDULED", "state_details": {"scheduled_time": "2100-01-01T00:00:00Z"}}
 """The state of a flow run that the worker does not start."""
-BETWEEN_LOOKS_SECONDS = 0.5
+BETWEEN_LOOKS_SECONDS = 1.5
 """Each request takes processor time from the flow that it waits for."""
 
 

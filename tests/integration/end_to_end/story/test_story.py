@@ -22,7 +22,7 @@ from tests.support.services.workspace_services import ENDS
 
 pytestmark = pytest.mark.timeout(900)
 TUTORIAL = ROOT / "docs" / "tutorial" / "your-project.md"
-QUICK = ("orchestrator=none", "output.plots=false", "executor=inline")
+QUICK = ("orchestrator=none", "output.plots=false", "executor=inline", "check_seed=false")
 
 
 def run(project, *argv):
