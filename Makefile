@@ -70,7 +70,6 @@ check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports
-	@$(BIN)/bandit --quiet --recursive --configfile pyproject.toml flows tasks sim_core deployments
 	@$(MAKE) --no-print-directory docs
 	@$(MAKE) --no-print-directory audit AUDIT=$(or $(AUDIT),optional)
 

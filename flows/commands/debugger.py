@@ -19,7 +19,7 @@ def main(script: str) -> int:
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]  # our modules must not hide the user's
     names: dict[str, Any] = {"__name__": "run"}
-    exec(compile(Path(script).read_bytes(), script, "exec"), names)  # noqa: S102 # nosec B102
+    exec(compile(Path(script).read_bytes(), script, "exec"), names)  # noqa: S102
     names["capturing"] = contextlib.nullcontext  # it would hide the prompt
     try:
         names["main"]()

@@ -79,6 +79,6 @@ class Draft:
     def _execute(self, code: CodeType) -> None:
         sys.modules[NAME] = self.module  # dataclasses look it up
         try:
-            exec(code, vars(self.module))  # noqa: S102 # nosec B102 - the caller's own definitions
+            exec(code, vars(self.module))  # noqa: S102 - the caller's own definitions
         finally:
             del sys.modules[NAME]

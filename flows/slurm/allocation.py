@@ -60,7 +60,7 @@ def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"{socket.gethostname()}:{free.getsockname()[1]}"
     os.environ |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": secrets.token_hex(32)}
-    os.environ["RAY_TMPDIR"] = f"/tmp/ray-{secrets.token_hex(4)}"  # noqa: S108  # nosec B108
+    os.environ["RAY_TMPDIR"] = f"/tmp/ray-{secrets.token_hex(4)}"  # noqa: S108
     step = [
         *("srun", f"--nodes={n_nodes}", f"--ntasks={n_nodes}", "--ntasks-per-node=1", "--whole"),
         *("--cpu-bind=none", "--export=ALL", "--no-kill", "--kill-on-bad-exit=0", "--wait=0"),

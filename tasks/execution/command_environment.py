@@ -122,4 +122,4 @@ def _adopt(path: Path) -> None:
 
 if __name__ == "__main__":
     _adopt(Path(sys.argv[1]))
-    os.execv(sys.executable, [sys.executable, *sys.argv[2:]])  # noqa: S606  # nosec B606
+    os.execv(sys.executable, [sys.executable, *sys.argv[2:]])  # noqa: S606

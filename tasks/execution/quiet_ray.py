@@ -41,7 +41,7 @@ def start_head(**settings: Any) -> str:
 def folder_for_sockets(more_bytes: int = 0) -> str:
     """Return the temporary folder, or /tmp if Ray's sockets would not fit with so many bytes more."""
     folder = tempfile.gettempdir()
-    return folder if len(os.fsencode(folder)) + more_bytes <= MAX_TMPDIR else "/tmp"  # noqa: S108  # nosec B108
+    return folder if len(os.fsencode(folder)) + more_bytes <= MAX_TMPDIR else "/tmp"  # noqa: S108
 
 
 @contextmanager

@@ -6,7 +6,7 @@ Work and results pass as pickles, so this process need not import any model.
 
 from __future__ import annotations
 
-import pickle  # noqa: TID251 - only between our own processes, as Ray does itself  # nosec B403
+import pickle  # noqa: TID251 - only between our own processes, as Ray does itself
 from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any, TypeVar
@@ -24,7 +24,7 @@ Options = Mapping[str, Any]
 
 def simulate_runs(work: bytes) -> Iterator[bytes]:
     """Call a pickled generator function in a worker, and pickle what it yields."""
-    for answer in pickle.loads(work)():  # noqa: S301  # nosec B301
+    for answer in pickle.loads(work)():  # noqa: S301
         yield pickle.dumps(answer)
 
 

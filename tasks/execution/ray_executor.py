@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-import pickle  # noqa: TID251 - only between our own processes, as Ray does itself  # nosec B403
+import pickle  # noqa: TID251 - only between our own processes, as Ray does itself
 import signal
 import sys
 import threading
@@ -226,7 +226,7 @@ class RayExecutor(WatchedExecutor):
                     if answer:
                         has_room = True
                         capacity.note_room()
-                        yield pickle.loads(answer)  # noqa: S301  # nosec B301
+                        yield pickle.loads(answer)  # noqa: S301
                     elif not has_room:
                         capacity.check(self._nodes())
         except (Interrupted, ServiceLost, WorkerDied) as error:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pickle  # noqa: TID251 # nosec B403 - only for our own child process
+import pickle  # noqa: TID251 - only for our own child process
 import threading
 import time
 from collections.abc import Callable, Iterator

@@ -72,7 +72,7 @@ class Source:
         if not content.startswith(MAGIC_NUMBER):
             return None
         # The import has executed this very file.
-        code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302  # nosec B302
+        code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302
         return code
 
     def is_cache_trusted(self) -> bool:

@@ -128,7 +128,7 @@ class PythonScript:
             linecache.cache[str(self.file)] = (0, None, notebook.splitlines(keepends=True), "")
         source = self.file.read_bytes() if notebook is None else notebook
         try:
-            exec(compile(source, str(self.file), "exec", dont_inherit=True), vars(module))  # noqa: S102 # nosec B102
+            exec(compile(source, str(self.file), "exec", dont_inherit=True), vars(module))  # noqa: S102
         except SystemExit as ending:
             if ending.code not in (None, 0):
                 raise

@@ -135,7 +135,7 @@ def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mod
             os.set_inheritable(int(path.name), int(path.name) <= PRINTED)
     os.chdir(model.folder)  # the import may have left it
     command = [sys.executable, "-u", f"{WORKER}/__main__.py", model.text, mode]
-    os.execv(sys.executable, command)  # noqa: S606 # nosec B606
+    os.execv(sys.executable, command)  # noqa: S606
 
 
 def answer_and_exit(

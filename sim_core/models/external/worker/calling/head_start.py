@@ -35,7 +35,7 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     began, folder, file = time.time(), Path.cwd(), Path(location).absolute()
     root, statements, read = import_root(file), list(_first_imports(file)), opened.report()["read"]
     of_packages = {each for each in sys.path if not each.startswith(copy()["top"])}
-    exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 # nosec B102 - the model's own imports
+    exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 - the model's own imports
     inputs = (
         of_packages | {*loaded_files().values()} | (opened.report()["read"].keys() - read.keys())
     )

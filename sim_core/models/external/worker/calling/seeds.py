@@ -129,7 +129,7 @@ class Seeds:
             self._shared_states[name] = state_of(name)
 
     def _first_state(self) -> object:
-        return random.Random(self._seed).getstate()  # noqa: S311 # nosec B311
+        return random.Random(self._seed).getstate()  # noqa: S311
 
     def _seed_for_mesa(self) -> int:
         """Return the seed of a Mesa model that has none. The first gets the run's, if that is free."""
@@ -137,7 +137,7 @@ class Seeds:
             self.of_mesa = (
                 derived_seed(self._seed, "mesa") if self.of_mesa is None else self.of_mesa
             )
-            return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311 # nosec B311
+            return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311
         if self._holder == "globals" and not self._is_shared and self._are_globals_unused():
             self._holder = "mesa"
             self._seed_globals(keep=self._states.keys() - PLAIN)

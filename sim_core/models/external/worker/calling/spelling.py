@@ -8,7 +8,7 @@ import enum
 import inspect
 import keyword
 import math
-import pickle  # only to write an object that has no name  # noqa: TID251 # nosec B403
+import pickle  # only to write an object that has no name  # noqa: TID251
 import sys
 from collections.abc import Collection, Iterator
 from functools import cached_property

@@ -11,7 +11,7 @@ import importlib
 import itertools
 import marshal
 import os
-import pickle  # noqa: TID251 # nosec B403
+import pickle  # noqa: TID251
 import random
 import sys
 import types
@@ -67,7 +67,7 @@ def load(file: Any) -> Any:
     return _Unpickler(file).load()[0]
 
 
-class _Unpickler(pickle.Unpickler):  # nosec B301
+class _Unpickler(pickle.Unpickler):
     def __init__(self, file: Any) -> None:
         super().__init__(file)
         self._file = file
@@ -287,7 +287,7 @@ def _reduce_function(function: Any) -> Any:
 
 def _function(code: bytes, scope: Any, name: str, closure: Any, file: str = "") -> Any:
     variables = scope if isinstance(scope, dict) else vars(scope)
-    loaded = marshal.loads(code)  # noqa: S302  # nosec B302
+    loaded = marshal.loads(code)  # noqa: S302
     return types.FunctionType(
         _in_file(loaded, file or loaded.co_filename), variables, name, None, closure
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import os
-import pickletools  # nosec B403 - it lists opcodes, and executes none
+import pickletools
 import shutil
 import tempfile
 from collections.abc import Iterator

@@ -71,7 +71,7 @@ def _instrument(order: Values) -> Instrument:
 
 def _main_of(script: str, instrument: Instrument) -> Callable[[Clock], None]:
     names: Values = {"__name__": "measured_run", "compile": getattr(instrument, "compile", compile)}
-    exec(compile(script, SCRIPT, "exec"), names)  # noqa: S102 # nosec B102
+    exec(compile(script, SCRIPT, "exec"), names)  # noqa: S102
 
     def run(clock: Clock) -> None:
         names["_clock"] = clock
