@@ -41,7 +41,7 @@ def prefect_here(
 def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
     """Return the services that `up` has started; in the end `down` must stop all of them."""
     program = Program(
-        tmp_path_factory.mktemp("up"), {"PREFECT_WORKER_QUERY_SECONDS": "1", "OF_SERVICE": "up"}
+        tmp_path_factory.mktemp("up"), {"PREFECT_WORKER_QUERY_SECONDS": "3", "OF_SERVICE": "up"}
     )
     names = ("prefect", "mlflow", "dashboard", "ray")
     made = Services(program, tuple(f"--{name}-port={free_port()}" for name in names))

@@ -19,6 +19,7 @@ from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.workspace import Workspace
 from tests.support.commands.inline import QUICK
 
@@ -103,3 +104,13 @@ def test_scheduled_runs_that_no_worker_could_start_in_time_are_skipped(client):
     assert (skip_missed_runs("deserted"), skip_missed_runs("busy")) == (2, 0)
     assert {client.read_flow_run(run).state_name for run in missed} == {"Skipped"}
     assert {client.read_flow_run(run).state_name for run in kept} == {"Late"}
+
+
+def test_form_cannot_pass_options_to_sbatch(tmp_path, monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path))
+    config, points = compose_experiment([*SMALL, f"workspace={tmp_path}"])
+    asked = config.executor.model_copy(update={"kind": "slurm", "sbatch": "--output=elsewhere"})
+    with patch("quorumlab.flows.prefect_flow.FlowRunContext") as context:
+        context.get().flow_run.deployment_id = "of a form"
+        with pytest.raises(ConfigurationError, match="sbatch: a form cannot set this"):
+            experiment.fn(config.model_copy(update={"executor": asked}), points)

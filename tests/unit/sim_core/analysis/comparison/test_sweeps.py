@@ -285,6 +285,7 @@ def test_rates_of_false_and_missed_effects(shape):
 
 
 def test_brackets_are_explained_if_only_a_later_metric_has_them():
-    runs = runs_of(lambda k, a: {"gap": 1.0 if a else np.nan, "count": 9 * a + k}, LINE)
-    lines = said(runs, metrics=("gap", "count")).splitlines()
-    assert [line.split()[0] for line in lines] == ["gap", "count", "Brackets"]
+    runs = runs_of(lambda k, a: {"ill": 900 * (k % 2) + k, "ill.max": 9 * a + k}, LINE, 12)
+    first, *_, last = said(runs).splitlines()
+    assert "two outcomes" in first
+    assert last.startswith("Brackets")
