@@ -45,6 +45,7 @@ def test_cluster_without_the_project_loses_a_node_and_gives_the_local_results(pr
         doomed, _ = (cluster.add_node(hidden=project.folder) for _ in range(2))
         (hold := Path(cluster.environment["RAY_TMPDIR"], "hold")).touch()
         driver = replace(project, environment=project.environment | cluster.environment)
+        driver.is_cold = True  # a warm start has imported Prefect, whose handler prints the log
         where = ("executor=ray_cluster", f"executor.address={cluster.address}")
         process = driver.start(*study, "orchestrator=none", "output.plots=false", *where)
         driver.wait_for(process, lambda: len(driver.query(under_way)) == 2)
