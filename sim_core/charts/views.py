@@ -271,7 +271,7 @@ class Views:
             "runs_opacity": 0.8 if is_split else 0.4,
             "mean_opacity": 0.35 if is_split else 1,
             "notes": notes,
-            "size": f"n = {size}" + "; ×: values are missing" * any(columns["lost"]),
+            "size": f"runs per point: {size}" + "; ×: values are missing" * any(columns["lost"]),
             "tooltip": [
                 in_tooltip("mean", f"mean {name}", type="quantitative", format=",.6~g"),
                 in_tooltip("n", "number of runs"),

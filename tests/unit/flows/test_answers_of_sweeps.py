@@ -103,7 +103,7 @@ def test_reader_chooses_the_roles_of_factors():
         lambda k, a, b, c: 50 + a + b + k, grid(a=[1, 2, 3], b=[1, 2], c=range(13))
     ).views()
     texts = texts_in(views.chosen("y", "parameters.a", None, ["b"]))
-    assert {"b 1", "b 2", "mean over c; n = 2"} <= {*texts}
+    assert {"b 1", "b 2", "mean over c; runs per point: 2"} <= {*texts}
     assert "0" not in texts  # the axis spans the values
     for roles, advice in [
         (("z", None, []), "a, b"),

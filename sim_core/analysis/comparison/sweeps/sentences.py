@@ -138,7 +138,10 @@ def _with_changes(layout: Layout, pair: FactorEffect, clause: str | None) -> str
         return f"{direction(strongest)} {how} {where(strongest)}{but}"
     if pair.trend not in (Shape.RISES, Shape.FALLS):
         return f"{clause}, and most {where(strongest)}"
-    end = "high" if pair.trend == Shape.RISES else "low"
+    ends = ("high", "low")
+    if strongest.level in other.levels[1:-1]:  # the effect levels off before the last value
+        ends = ("higher", "lower")
+    end = ends[pair.trend == Shape.FALLS]
     return f"{clause}, and more where {other.name} is {end} ({span(strongest)} at {other.text(strongest.level)})"
 
 

@@ -289,3 +289,15 @@ def test_brackets_are_explained_if_only_a_later_metric_has_them():
     first, *_, last = said(runs).splitlines()
     assert "two outcomes" in first
     assert last.startswith("Brackets")
+
+
+@pytest.mark.parametrize(
+    ("slopes", "words"),
+    [
+        ([1, 5, 10], "high (0 to 30 at 2)"),
+        ([1, 10, 10], "higher (0 to 30 at 1)"),
+        ([10, 5, 1], "low (0 to 30 at 0)"),
+    ],
+)
+def test_value_in_the_middle_is_not_called_high(slopes, words):
+    assert f"more where b is {words}" in said(noisy(lambda a, b: a * slopes[b], SQUARE, sd=0))
