@@ -20,10 +20,10 @@ class Saver(mesa.Agent):
     wealth = 0
 
 class Bank(mesa.Model):
-    def __init__(self, income=1, seed=None):
+    def __init__(self, income=1, savers=3, seed=None):
         super().__init__(seed=seed)
         self.income = income
-        Saver.create_agents(self, 3)
+        Saver.create_agents(self, savers)
         self.datacollector = mesa.DataCollector(
             {"total": lambda model: model.agents.agg("wealth", sum)}, {"wealth": "wealth"}
         )
@@ -72,3 +72,12 @@ def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, sou
     assert "income-3 is higher" in output
     assert "warning" not in output
     assert (tmp_path / "workspace/mlflow.db").is_file()
+    output = shell.run(f"""
+        {ACTIVATE}; cd {tmp_path}; export COLUMNS=200
+        quorumlab run -m --model bank.py:Bank parameters.income=1,2,3 parameters.savers=1,2,3 \
+            simulation.steps=10 2>&1
+    """)
+    for name in ("income", "savers"):  # the other one is 2 on average
+        assert f"rises with {name} (20 to 60)" in output, output
+    assert "warning" not in output
+    assert len([*tmp_path.glob("workspace/experiments/*/report.html")]) == 2

@@ -39,6 +39,7 @@ def project(wheel, tmp_path_factory):
 
 def test_killed_run_resumes_and_gives_what_the_model_gives_by_hand(project):
     arguments = {"nodes": 12, "dissemination": "flood", "walk_rate": 0.3, "committee": 3}
+    arguments["attack_start"] = 3  # the check of a resumed run needs a recall in its first steps
     settings = [f"parameters.{name}={value}" for name, value in arguments.items()]
     settings += ["simulation.steps=600", "checkpoint.every=100", "experiment.name=killed"]
     process = project.start("run", "model=voting", *QUICK, *settings)
