@@ -10,7 +10,6 @@ id to PIPE, and ends as the fork ends. CHANNEL and PIPE are file descriptors.
 import gc
 import json
 import os
-import runpy
 import signal
 import socket
 import sys
@@ -49,6 +48,8 @@ def serve(channel, code):
         sys.modules["__main__"] = main
         exec(arguments[1], vars(main))
     else:
+        import runpy  # the stand-in starts sooner without it
+
         sys.argv = arguments
         runpy.run_path(arguments[0], run_name="__main__")
 

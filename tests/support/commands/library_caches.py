@@ -9,14 +9,20 @@ import importlib.metadata
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
 from functools import cache, lru_cache
+from hashlib import sha256
 
 import importlib_metadata
 import threadpoolctl
 import typer
+import vl_convert
+import yaml
 from hydra._internal import defaults_list
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
+from hydra._internal.config_repository import ConfigRepository
+from hydra._internal.sources_registry import SourcesRegistry
 from hydra.core.config_store import ConfigStore
 from hydra.core.override_parser.overrides_parser import OverridesParser
+from hydra.core.plugins import Plugins
 from omegaconf import OmegaConf, base
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
@@ -30,9 +36,12 @@ def install_caches():
     _share_compiled_sql()
     _remember_overrides()
     _remember_yaml_files()
+    _remember_yaml_sections()
     _remember_stored_schemas()
     _remember_merged_files()
-    _skip_unused_choices()
+    _remember_choices()
+    _remember_hydras_own_files()
+    _remember_pictures()
     _remember_thread_pools()
     for module in (importlib.metadata, importlib_metadata):  # the backport takes over once imported
         _remember_package_metadata(module.Distribution)
@@ -54,8 +63,8 @@ def _remember_overrides():
 
     def parse_once(self, text, rule):
         if (text, rule) not in parsed:
-            parsed[text, rule] = parse(self, text, rule)
-        return copy.deepcopy(parsed[text, rule])
+            parsed[text, rule] = pickle.dumps(parse(self, text, rule))
+        return pickle.loads(parsed[text, rule])
 
     OverridesParser.parse_rule = parse_once
 
@@ -73,6 +82,25 @@ def _remember_yaml_files():
         return pickle.loads(loaded[text])
 
     OmegaConf.load = staticmethod(load_once)
+
+
+def _remember_yaml_sections():
+    """Each experiment writes its configuration, and most sections have their defaults."""
+    dumped, dump = {}, yaml.dump
+
+    def dump_section(item, options):
+        if (key := repr((item, options))) not in dumped:
+            dumped[key] = dump(dict([item]), **options)
+        return dumped[key]
+
+    def dump_once(values, *stream, **options):
+        if not stream and type(values) is dict and "experiment" in values and "Dumper" in options:
+            text = "".join(dump_section(item, options) for item in values.items())
+            if options.get("sort_keys") is False and "&id" not in text:  # anchors are numbered
+                return text
+        return dump(values, *stream, **options)
+
+    yaml.dump = dump_once
 
 
 def _remember_stored_schemas():
@@ -104,15 +132,52 @@ def _remember_merged_files():
     ConfigLoaderImpl._compose_config_from_defaults_list = merge_once
 
 
-def _skip_unused_choices():
+def _remember_choices():
     """For each file, Hydra lists all choices, in case its defaults have an interpolation."""
-    create = defaults_list._create_interpolation_map
+    created, create = {}, defaults_list._create_interpolation_map
 
-    def create_if_used(overrides, defaults, self_added):
-        is_used = any(each.is_interpolation() for each in defaults)
-        return create(overrides, defaults, self_added) if is_used else None
+    def create_once(overrides, defaults, self_added):
+        if not any(each.is_interpolation() for each in defaults):
+            return None
+        if (key := repr((overrides.known_choices, defaults, self_added))) not in created:
+            created[key] = create(overrides, defaults, self_added)
+        return created[key]
 
-    defaults_list._create_interpolation_map = create_if_used
+    defaults_list._create_interpolation_map = create_once
+
+
+def _remember_hydras_own_files():
+    """Hydra seeks each name in its package first, and copies all sources, which it only reads."""
+    ConfigRepository.__deepcopy__ = lambda self, _: copy.copy(self)
+    answers = {}
+
+    def once(ask):
+        def ask_once(source, config_path):
+            if (
+                key := (ask, source.path, config_path)
+            ) not in answers or source.provider != "hydra":
+                answers[key] = ask(source, config_path)
+            return answers[key]
+
+        return ask_once
+
+    Plugins.instance()  # it loads the classes of sources anew
+    kind = SourcesRegistry.instance().resolve("pkg")
+    kind.is_config, kind.is_group = once(kind.is_config), once(kind.is_group)
+
+
+def _remember_pictures():
+    """Many experiments have the same numbers, and so the same charts. The key is the whole input."""
+    drawn, draw = {}, vl_convert.vegalite_to_svg
+
+    def draw_once(*arguments, **options):
+        if (key := sha256(repr((arguments, options)).encode()).digest()) not in drawn:
+            drawn[key] = draw(*arguments, **options)
+        return drawn[key]
+
+    vl_convert.vegalite_to_svg = draw_once
+    for name in ("svg_to_png", "svg_to_pdf"):
+        setattr(vl_convert, name, lru_cache(maxsize=200)(getattr(vl_convert, name)))
 
 
 def _remember_thread_pools():

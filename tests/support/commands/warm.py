@@ -17,7 +17,7 @@ from pathlib import Path
 
 SCRIPT = Path(__file__).with_name("fork_server.py")
 COMMAND = Path(sys.executable).parent / "quorumlab"
-READ_AT_START = ("PYTHON", "LANG", "LC_", "LD_", "NUMBA_", "HOME", "TZ", "XDG_")
+READ_AT_START = ("PYTHON", "LANG", "LC_", "LD_", "NUMBA_", "HOME", "TZ", "XDG_CACHE", "XDG_CONFIG")
 """Beginnings of the variables that a fork would get too late."""
 IS_POSSIBLE = sys.platform == "linux" and not os.environ.get("QUORUMLAB_COLD")
 USUAL = {}
@@ -88,7 +88,7 @@ class Fork:
 def start_process(argv, *, env, is_cold=False, **options):
     """Like `subprocess.Popen` with a new session. `quorumlab` and `python -c` start warm if they can."""
     argv = list(map(str, argv))
-    if IS_POSSIBLE and USUAL and not is_cold and _read_at_start(env) == _read_at_start(USUAL):
+    if IS_POSSIBLE and USUAL and not is_cold and read_at_start(env) == read_at_start(USUAL):
         if argv[0] == str(COMMAND):
             return _with_quorumlab().start(*argv, env=env, **options)
         if argv[0].endswith("/bin/quorumlab"):  # of another installation
@@ -110,7 +110,7 @@ def run_process(argv, *, env=os.environ, **options):
     return subprocess.CompletedProcess(argv, process.returncode, out, err)
 
 
-def _read_at_start(environment):
+def read_at_start(environment):
     return {name: value for name, value in environment.items() if name.startswith(READ_AT_START)}
 
 

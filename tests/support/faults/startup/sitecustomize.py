@@ -2,13 +2,14 @@
 
 import gc
 import os
-import runpy
-from pathlib import Path
 
 # Servers spend an eighth of their start on collecting garbage. quorumlab itself has this setting.
 gc.set_threshold(100_000, 20, 20)
 
 if os.environ.get("QUORUMLAB_FAULT"):
+    import runpy
+    from pathlib import Path
+
     from quorumlab.sim_core.machine import fault_points
 
     found = runpy.run_path(str(Path(__file__).parents[1] / "fault_points.py"))

@@ -6,6 +6,8 @@ import pytest
 
 from tests.support.commands.projects import ran, write
 
+pytestmark = pytest.mark.cold_models
+
 MODEL = """
 import os, random
 import styles

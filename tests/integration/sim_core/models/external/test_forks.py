@@ -6,6 +6,8 @@ import pytest
 from tests.support.commands.projects import ran, shared_project
 from tests.support.own_models.without_ledger import SEEDS
 
+pytestmark = pytest.mark.cold_models
+
 FILES = {
     "with_thread.py": """
         import _thread, queue

@@ -5,6 +5,8 @@ import pytest
 from tests.support.model_oracle import cases, holders
 from tests.support.model_oracle.stories import try_model
 
+pytestmark = pytest.mark.cold_models
+
 SEEDS = (
     *range(1, 7),
     9,

@@ -23,6 +23,8 @@ from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 from tests.support.commands.program import POLL_SECONDS, Program
 
+pytestmark = pytest.mark.cold_models
+
 HERD = '''
 import json, os, sys, time
 

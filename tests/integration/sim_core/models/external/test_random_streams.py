@@ -11,6 +11,8 @@ from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.commands.projects import first_run
 from tests.support.own_models.without_ledger import SEEDS, Project, warnings_of
 
+pytestmark = pytest.mark.cold_models
+
 CLINIC = """
 import random
 import mesa

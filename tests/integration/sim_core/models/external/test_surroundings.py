@@ -2,7 +2,11 @@
 
 import subprocess
 
+import pytest
+
 from tests.support.commands.projects import ran, write
+
+pytestmark = pytest.mark.cold_models
 
 DAEMON = """
 import subprocess

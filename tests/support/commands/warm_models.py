@@ -1,0 +1,57 @@
+"""Start the process of a user's model in a fork that has imported the worker, and Mesa if needed.
+
+This applies to commands in the test's own process. The fork is no descendant of that process, and
+the worker does not see Mesa being imported. A module that tests either has the mark `cold_models`.
+"""
+
+import atexit
+import re
+import subprocess
+import sys
+from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from quorumlab.sim_core.models.external import process
+from tests.support.commands import warm
+
+PRELOAD = f"""
+import sys
+sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
+sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
+import quorumlab_worker.server
+"""
+MAIN = "import sys; del sys.path[0]; sys.modules['quorumlab_worker.server'].main(sys.argv[1])"
+OF_A_MODEL = {"PYTHONHASHSEED": "0", "OMP_NUM_THREADS": "1"}
+IMPORTS_MESA = re.compile(rb"(?m)^(import (\w+, )*|from )mesa\b")
+
+
+@contextmanager
+def warm_models():
+    with patch.object(process, "subprocess", SimpleNamespace(Popen=_start, PIPE=subprocess.PIPE)):
+        yield
+
+
+def _start(argv, *, env, start_new_session, **options):
+    python, *_, program = argv
+    is_usual = warm.read_at_start(env) == warm.read_at_start(warm.USUAL | OF_A_MODEL)
+    if not (warm.IS_POSSIBLE and is_usual and python == sys.executable):
+        return subprocess.Popen(argv, env=env, start_new_session=start_new_session, **options)
+    return _interpreter(_needs_mesa(program)).start("-c", MAIN, program, env=env, **options)
+
+
+def _needs_mesa(program):
+    file = Path(program.rpartition(":")[0])
+    if file.suffix == ".py" and file.is_file():
+        return bool(IMPORTS_MESA.search(file.read_bytes()))
+    return program.startswith("mesa.")
+
+
+@cache
+def _interpreter(with_mesa):
+    variables = warm.USUAL | OF_A_MODEL | process.DEFAULTS | {"PYTHONUNBUFFERED": "1"}
+    python = warm.WarmPython(PRELOAD + "import mesa" * with_mesa, variables)
+    atexit.register(python.close)
+    return python
