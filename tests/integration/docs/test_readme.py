@@ -17,13 +17,6 @@ from tests.support.docs.pages import (
 )
 
 
-def test_first_run_ends_with_verdicts(program: Program) -> None:
-    alone = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
-    done = program.run("run", "+study=quickstart", *alone)  # the nightly tests call `make run`
-    assert done.returncode == 0, done.stderr
-    assert "five-vote is worse" in done.stdout
-
-
 @pytest.mark.nightly
 def test_first_sweep_gives_its_answer(program):
     (line,) = next(blocks_of(README)).lines

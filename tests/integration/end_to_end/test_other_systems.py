@@ -72,31 +72,35 @@ ALONE = ("orchestrator=none", "tracking=off", "output.plots=false")
 Python = Callable[..., subprocess.CompletedProcess[str]]
 
 
-def python_after(startup: str, folder: Path, **variables: str) -> Python:
-    """Return a function that runs Python in a folder. On Linux, `startup` comes first, also in children."""
+def options_after(startup: str, folder: Path, **variables: str) -> dict:
+    """Return how to start Python in a folder. On Linux, `startup` comes first, also in children."""
     (site := folder / "site").mkdir()
     (site / "sitecustomize.py").write_text(startup if sys.platform == "linux" else "")
     (project := folder / "project").mkdir()
     variables |= {"PYTHONPATH": str(site), "QUORUMLAB_WORKSPACE": str(project / "workspace")}
+    return {"cwd": project, "env": os.environ | variables, "encoding": "utf-8", "errors": "replace"}
 
+
+def python_with(options: dict) -> Python:
     def python(*argv: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
-            [sys.executable, "-P", *argv], cwd=project, env=os.environ | variables,
-            stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", errors="replace",
-            check=False,
-        )  # fmt: skip
+        command = [sys.executable, "-P", *argv]
+        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, **options)
 
     return python
 
 
-@pytest.fixture
-def macos(tmp_path: Path) -> Python:
+def options_of_macos(folder: Path) -> dict:
     """As on a Mac, the temporary folder has a long path and is behind a link."""
     if sys.platform == "win32":
         pytest.skip("needs Linux or macOS")
-    (tmp_path / "private").mkdir()
-    (temporary := tmp_path / "var").symlink_to("private")
-    return python_after(MACOS, tmp_path, TMPDIR=str(temporary))
+    (folder / "private").mkdir()
+    (temporary := folder / "var").symlink_to("private")
+    return options_after(MACOS, folder, TMPDIR=str(temporary))
+
+
+@pytest.fixture
+def macos(tmp_path: Path) -> Python:
+    return python_with(options_of_macos(tmp_path))
 
 
 @pytest.fixture
@@ -104,7 +108,7 @@ def windows(tmp_path: Path) -> Python:
     """As on Windows, redirected output is not UTF-8."""
     if sys.platform == "darwin":
         pytest.skip("needs Linux or Windows")
-    return python_after(WINDOWS, tmp_path, PYTHONIOENCODING="cp1252")
+    return python_with(options_after(WINDOWS, tmp_path, PYTHONIOENCODING="cp1252"))
 
 
 def runs_of(project: Path) -> list[dict]:
@@ -141,24 +145,42 @@ class Walkers(mesa.Model):
         self.place += self.size * self.random.randrange(100)
         self.datacollector.collect(self)
 """
-SWEEP = """
-import json, sys, quorumlab
-found = quorumlab.run(*sys.argv[1:], "model=external", "executor=inline", "check_seed=false", quiet=True)
-runs = found.runs.assign(start=[found.files(r)["printed.txt"].read_text().strip() for r in found.runs.run_id])
-print(runs.to_json(orient="records"))
+SWEEPS = """
+import json, os, sys, quorumlab
+for folder, *keys in map(json.loads, sys.stdin):
+    os.chdir(folder)
+    found = quorumlab.run(*keys, "model=external", "executor=inline", "check_seed=false", quiet=True)
+    starts = [found.files(run)["printed.txt"].read_text().strip() for run in found.runs.run_id]
+    print(found.runs.assign(start=starts).to_json(orient="records"), flush=True)
 """
 
 
-def sweep_of(python, *keys):
-    done = python("-c", SWEEP, *keys, *ALONE, "output.tables=false", "validation=off")
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
+@pytest.fixture(scope="module")
+def driver(tmp_path_factory):
+    """Yield one program on macOS for several sweeps."""
+    options = options_of_macos(tmp_path_factory.mktemp("macos"))
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-P", "-c", SWEEPS], **pipes, **options) as process:
+        yield process
+    assert process.returncode == 0
 
 
-def test_macos_forks_the_runs_of_a_mesa_sweep(macos, tmp_path):
+@pytest.fixture
+def sweep_of(driver, tmp_path):
+    (project := tmp_path / "project").mkdir()
+
+    def sweep(*keys):
+        request = [str(project), *keys, *ALONE, "output.tables=false", "validation=off"]
+        print(json.dumps(request), file=driver.stdin, flush=True)
+        return json.loads(driver.stdout.readline())
+
+    return sweep
+
+
+def test_macos_forks_the_runs_of_a_mesa_sweep(sweep_of, tmp_path):
     (tmp_path / "project/model.py").write_text(WALKERS)
     keys = "parameters.size=1,2", "experiment.seeds=[5,6]", "simulation.steps=8"
-    runs = sweep_of(macos, "program=model.py:Walkers", *keys)
+    runs = sweep_of("program=model.py:Walkers", *keys)
     walks = [sum(map(random.Random(seed).randrange, [100] * 8)) for seed in (5, 6)]
     expected = [(size * walk, 1, "fork") for size in (1, 2) for walk in walks]
     assert [(run["place"], run["made"], run["start"]) for run in runs] == expected
@@ -172,7 +194,7 @@ def test_macos_forks_the_runs_of_a_mesa_sweep(macos, tmp_path):
         ("time.sleep(600)", ["new"] * 2),
     ],
 )
-def test_macos_goes_on_with_interpreters_where_a_fork_fails(macos, tmp_path, in_a_fork, starts):
+def test_macos_goes_on_with_interpreters_where_a_fork_fails(sweep_of, tmp_path, in_a_fork, starts):
     (tmp_path / "project/model.py").write_text(
         "import os, time\nIMPORTER = os.getpid()\n"
         "def f(seed=0):\n"
@@ -180,18 +202,18 @@ def test_macos_goes_on_with_interpreters_where_a_fork_fails(macos, tmp_path, in_
         f"    if os.getpid() != IMPORTER: {in_a_fork}\n"
         "    return {'y': seed}\n"
     )
-    runs = sweep_of(macos, "program=model.py:f", "experiment.seeds=[1,2,3]")
+    runs = sweep_of("program=model.py:f", "experiment.seeds=[1,2,3]")
     assert [run["y"] for run in runs] == [1, 2, 3]
     assert [run["start"] for run in runs][:2] == starts
 
 
-def test_macos_runs_a_model_whose_import_locks_a_file(macos, tmp_path):
+def test_macos_runs_a_model_whose_import_locks_a_file(sweep_of, tmp_path):
     (tmp_path / "project/model.py").write_text(
         f"import fcntl\nLOCK = open({str(tmp_path / 'lock')!r}, 'w')\n"
         "fcntl.flock(LOCK, fcntl.LOCK_EX | fcntl.LOCK_NB)\n"
         "def f(seed=0): return print('locked') or {'y': seed}\n"
     )
-    runs = sweep_of(macos, "program=model.py:f", "experiment.seeds=[1,2]")
+    runs = sweep_of("program=model.py:f", "experiment.seeds=[1,2]")
     assert [run["y"] for run in runs] == [1, 2]
 
 

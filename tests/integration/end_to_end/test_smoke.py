@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from tests.support.commands.inline import call, own_environment
 from tests.support.commands.program import Program, kill_everything
 
 EXPERIMENT = [
@@ -13,22 +14,23 @@ EXPERIMENT = [
 
 
 def test_a_killed_experiment_resumes_and_ends_as_if_undisturbed(tmp_path: Path) -> None:
-    undisturbed = Program(tmp_path / "undisturbed", is_cold=True)
+    undisturbed = Program(tmp_path / "undisturbed")
     killed = Program(tmp_path / "killed", is_cold=True)
     for program in (undisturbed, killed):
         program.folder.mkdir()
     try:
-        done = undisturbed.run(*EXPERIMENT, "executor=inline", "validation=off")
-        assert done.returncode == 0, done.stderr
+        with own_environment():
+            here = "executor=inline", "validation=off", f"workspace={undisturbed.workspace}"
+            assert call(*EXPERIMENT, *here).code == 0
 
         command = killed.start(*EXPERIMENT, "executor=processes", "executor.num_cpus=1")
         killed.wait_for(command, lambda: killed.query("SELECT count(*) FROM block") > [(50,)])
         kill_everything(command)
         assert killed.run("resume", "smoke").returncode == 0
-        verified = killed.run("verify", "smoke")
-        assert verified.returncode == 0, verified.stderr
+        with own_environment():
+            verified = call("verify", "smoke", "--workspace", str(killed.workspace))
+        assert verified.code == 0, verified.err
     finally:
-        undisturbed.stop_all()
         killed.stop_all()
 
     runs = killed.summary()["runs"]

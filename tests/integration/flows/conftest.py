@@ -27,6 +27,7 @@ def prefect_here(
 ) -> Iterator[None]:
     """Let flows of this process use the session's Prefect server."""
     from prefect.context import refresh_global_settings_context
+    from prefect.logging.handlers import APILogWorker
 
     with monkeypatch.context() as patch:
         patch.setenv("PREFECT_API_URL", prefect_api)
@@ -34,6 +35,7 @@ def prefect_here(
         patch.setenv("PREFECT_LOGGING_LEVEL", "CRITICAL")
         refresh_global_settings_context()
         yield
+        APILogWorker.drain_all()  # while the server is awake
     refresh_global_settings_context()
 
 

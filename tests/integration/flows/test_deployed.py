@@ -94,6 +94,7 @@ def test_overrides_of_the_worker_apply_unless_the_form_has_the_key() -> None:
     [
         ({"adversary_shares": [1.5]}, ParameterTypeError, "adversary_shares"),
         ({"detectors": ["${oc.env:HOME}"]}, ParameterTypeError, "detectors"),
+        ({"nodes": [10_001]}, ParameterTypeError, "10000"),
         ({"name": "../outside"}, ParameterTypeError, "name"),
         (TOO_MANY, ConfigurationError, r"limits\.max_runs"),
     ],
@@ -107,6 +108,15 @@ def test_impossible_sweep_is_refused_before_it_starts(
 
 
 # --- flows --------------------------------------------------------------------------------
+
+
+def test_sweep_shows_its_results(workspace, monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", "tracking=off output.plots=false")
+    sweep(name="triggered", adversaries=["poisoner"], adversary_shares=[0.15, 0.25], **TINY)
+    assert (workspace / "experiments/triggered/summary.json").exists()
+    assert "triggered" in artifact("summary")
+    for key in ("results", "verdicts"):
+        assert "0.25" in artifact(key)
 
 
 @pytest.mark.nightly

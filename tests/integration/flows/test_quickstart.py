@@ -14,12 +14,27 @@ from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
 from quorumlab.sim_core.network.metrics import Metrics
-from tests.support.commands.inline import run_inline
+from tests.support.commands.inline import call, own_environment, run_inline
 
 
 @pytest.fixture(scope="module")
-def findings(tmp_path_factory: pytest.TempPathFactory) -> Any:
-    return run_inline(tmp_path_factory.mktemp("quickstart"), "+study=quickstart").findings
+def first_run(tmp_path_factory):
+    """Return the workspace and the output. The nightly tests call `make run`."""
+    workspace = tmp_path_factory.mktemp("quickstart")
+    alone = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
+    with own_environment():
+        done = call("run", "+study=quickstart", *alone, f"workspace={workspace}")
+    assert done.code == 0, done.err
+    return workspace, done.out
+
+
+@pytest.fixture(scope="module")
+def findings(first_run) -> Any:
+    return run_inline(first_run[0], "+study=quickstart").findings
+
+
+def test_first_run_ends_with_verdicts(first_run):
+    assert "five-vote is worse" in first_run[1]
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,9 @@ OLD = ROOT / "tests/support/surface/ab4ed16"
 def installed(wheel, tmp_path_factory):
     folder = tmp_path_factory.mktemp("installed")
     program = install(wheel, folder, "all")
-    program.environment["NUMBA_OPT"] = "0"  # it compiles its own kernels, for a few steps
+    program.environment["PYTHONPATH"] = str(
+        ROOT / "deployments/package"
+    )  # its kernels are compiled
     (site,) = folder.glob("environment/lib/*/site-packages")
     offline = ("--quiet", "--no-index", "--no-deps", "--no-build-isolation", "--target", site)
     subprocess.run(

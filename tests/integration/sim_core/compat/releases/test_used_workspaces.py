@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.models.external.request import seed_of
 from tests.integration.sim_core.compat.releases.environment import in_their_environment
 from tests.integration.sim_core.compat.releases.reading import Reading, read
@@ -179,8 +180,9 @@ def test_workspace_opens_whole_after_a_killed_migration(used):
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
     used, release, tmp_path_factory, monkeypatch
 ):
-    # Each experiment starts its own workers. test_archive.py has several at once.
-    monkeypatch.setattr("quorumlab.tasks.execution.open_executor.usable_processors", lambda: 1)
+    # Each experiment would start its own workers. test_archive.py has them.
+    inline = ExecutorConfig(kind="inline")
+    monkeypatch.setattr("quorumlab.flows.archive.repeating.ExecutorConfig", lambda **_: inline)
     folder = tmp_path_factory.mktemp("study")
     done = call(
         "reproduce", str(ARCHIVES / f"{release}-study.zip"), str(folder), "--yes", columns=400
