@@ -86,6 +86,9 @@ def test_clone_without_links_builds_the_same_wheel(wheel: Path, without_links: P
         assert built[name] == (ROOT / source).read_bytes()
     public = {f"quorumlab/{each.name}" for each in ROOT.glob("deployments/package/quorumlab/*.py")}
     assert public <= built.keys()
+    for folder in ("flows", "tasks", "sim_core"):
+        for file in (ROOT / folder).rglob("*.py"):
+            assert built[f"quorumlab/{file.relative_to(ROOT)}"] == file.read_bytes()
 
 
 def test_clone_without_links_cannot_be_installed_in_place(without_links: Path) -> None:

@@ -9,12 +9,10 @@ import importlib.metadata
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
 from functools import cache, lru_cache
-from hashlib import sha256
 
 import importlib_metadata
 import threadpoolctl
 import typer
-import vl_convert
 import yaml
 from hydra._internal import defaults_list
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
@@ -41,7 +39,6 @@ def install_caches():
     _remember_merged_files()
     _remember_choices()
     _remember_hydras_own_files()
-    _remember_pictures()
     _remember_thread_pools()
     for module in (importlib.metadata, importlib_metadata):  # the backport takes over once imported
         _remember_package_metadata(module.Distribution)
@@ -164,20 +161,6 @@ def _remember_hydras_own_files():
     Plugins.instance()  # it loads the classes of sources anew
     kind = SourcesRegistry.instance().resolve("pkg")
     kind.is_config, kind.is_group = once(kind.is_config), once(kind.is_group)
-
-
-def _remember_pictures():
-    """Many experiments have the same numbers, and so the same charts. The key is the whole input."""
-    drawn, draw = {}, vl_convert.vegalite_to_svg
-
-    def draw_once(*arguments, **options):
-        if (key := sha256(repr((arguments, options)).encode()).digest()) not in drawn:
-            drawn[key] = draw(*arguments, **options)
-        return drawn[key]
-
-    vl_convert.vegalite_to_svg = draw_once
-    for name in ("svg_to_png", "svg_to_pdf"):
-        setattr(vl_convert, name, lru_cache(maxsize=200)(getattr(vl_convert, name)))
 
 
 def _remember_thread_pools():

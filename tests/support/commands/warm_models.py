@@ -1,7 +1,8 @@
 """Start the process of a user's model in a fork that has imported the worker, and Mesa if needed.
 
 This applies to commands in the test's own process. The fork is no descendant of that process, and
-the worker does not see Mesa being imported. A module that tests either has the mark `cold_models`.
+the worker does not see the import of Mesa and its libraries. A module that tests either
+has the mark `cold_models`.
 """
 
 import atexit
@@ -24,7 +25,7 @@ sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
 import quorumlab_worker.server
 """
 MAIN = "import sys; del sys.path[0]; sys.modules['quorumlab_worker.server'].main(sys.argv[1])"
-OF_A_MODEL = {"PYTHONHASHSEED": "0", "OMP_NUM_THREADS": "1"}
+OF_A_MODEL = {"PYTHONHASHSEED": "0", "OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"}
 IMPORTS_MESA = re.compile(rb"(?m)^(import (\w+, )*|from )mesa\b")
 
 
@@ -35,9 +36,14 @@ def warm_models():
 
 
 def _start(argv, *, env, start_new_session, **options):
-    python, *_, program = argv
-    is_usual = warm.read_at_start(env) == warm.read_at_start(warm.USUAL | OF_A_MODEL)
-    if not (warm.IS_POSSIBLE and is_usual and python == sys.executable):
+    *command, program = argv
+    is_usual = (
+        command == [sys.executable, "-u", str(process.WORKER)]
+        and start_new_session
+        and OF_A_MODEL.items() <= env.items()
+        and warm.read_at_start(env) == warm.read_at_start(warm.USUAL | OF_A_MODEL)
+    )
+    if not (warm.IS_POSSIBLE and is_usual):
         return subprocess.Popen(argv, env=env, start_new_session=start_new_session, **options)
     return _interpreter(_needs_mesa(program)).start("-c", MAIN, program, env=env, **options)
 

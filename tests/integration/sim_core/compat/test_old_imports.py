@@ -17,9 +17,8 @@ OLD = ROOT / "tests/support/surface/ab4ed16"
 def installed(wheel, tmp_path_factory):
     folder = tmp_path_factory.mktemp("installed")
     program = install(wheel, folder, "all")
-    program.environment["PYTHONPATH"] = str(
-        ROOT / "deployments/package"
-    )  # its kernels are compiled
+    # The checkout's kernels are compiled already. test_wheel.py shows that its modules are the same.
+    program.environment["PYTHONPATH"] = str(ROOT / "deployments/package")
     (site,) = folder.glob("environment/lib/*/site-packages")
     offline = ("--quiet", "--no-index", "--no-deps", "--no-build-isolation", "--target", site)
     subprocess.run(
