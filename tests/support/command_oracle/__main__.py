@@ -12,7 +12,9 @@ from functools import partial
 from tests.support.command_oracle.machine import STARTS, try_sequence
 from tests.support.command_oracle.terminal import FORKS
 from tests.support.command_oracle.warm_process import warm_up
+from tests.support.commands import warm
 from tests.support.commands.inline import own_environment
+from tests.support.commands.warm_models import warm_models
 
 IN_MEMORY = "/dev/shm"
 
@@ -55,7 +57,12 @@ def main():
     options = read_options()
     seeds = range(options.first_seed, options.first_seed + options.count)
     parent = IN_MEMORY if os.access(IN_MEMORY, os.W_OK) else None
-    with own_environment(), tempfile.TemporaryDirectory(prefix="sequences-", dir=parent) as scratch:
+    warm.USUAL.update(os.environ)
+    with (
+        own_environment(),
+        warm_models(),
+        tempfile.TemporaryDirectory(prefix="sequences-", dir=parent) as scratch,
+    ):
         os.environ["TMPDIR"] = tempfile.tempdir = scratch  # killed commands leave copies
         os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = scratch
         warm_up()
