@@ -1,35 +1,17 @@
-"""Both ends of a warm start; see `warm.py`. This script imports only the standard library.
+"""Execute some code, then fork for each request of a `stand_in.py`. See `warm.py`.
 
-    python fork_server.py serve CHANNEL CODE           execute CODE, then fork for each request
-    python fork_server.py ask CHANNEL PIPE ARGUMENTS   stand in for `python ARGUMENTS`
+    python fork_server.py CHANNEL CODE
 
-The stand-in hands its folder, variables and standard streams to the fork, writes the fork's process
-id to PIPE, and ends as the fork ends. CHANNEL and PIPE are file descriptors.
+CHANNEL is a file descriptor. This script imports only the standard library.
 """
 
 import gc
-import json
+import marshal
 import os
+import runpy
 import signal
 import socket
 import sys
-
-
-def ask(channel, pipe, *arguments):
-    ours, theirs = socket.socketpair()
-    with theirs:
-        socket.send_fds(channel, [b"!"], [theirs.fileno(), 0, 1, 2])
-    channel.close()
-    with ours, ours.makefile("rw") as talk:
-        request = [arguments, os.getcwd(), dict(os.environ), os.umask(0)]  # noqa: PTH109
-        print(json.dumps(request), file=talk, flush=True)
-        os.write(int(pipe), talk.readline().encode())
-        code = int(talk.readline())
-    if code < 0:
-        if -code != signal.SIGKILL:
-            signal.signal(-code, signal.SIG_DFL)
-        os.kill(os.getpid(), -code)
-    sys.exit(code)
 
 
 def serve(channel, code):
@@ -40,7 +22,7 @@ def serve(channel, code):
     os.chdir(folder)
     os.umask(umask)
     os.environ.clear()
-    os.environ.update(variables)
+    os.environb.update(variables)
     prepared["after_fork"]()
     if arguments[0] == "-c":
         sys.argv, main = ["-c", *arguments[2:]], type(sys)("__main__")
@@ -48,8 +30,6 @@ def serve(channel, code):
         sys.modules["__main__"] = main
         exec(arguments[1], vars(main))
     else:
-        import runpy  # the stand-in starts sooner without it
-
         sys.argv = arguments
         runpy.run_path(arguments[0], run_name="__main__")
 
@@ -70,7 +50,7 @@ def next_request(channel):
 def watched_fork(connection, *streams):
     """Return the request in a child. This process reports how the child ends."""
     with socket.socket(fileno=connection) as stand_in, stand_in.makefile("rw") as talk:
-        request = json.loads(talk.readline())
+        request = marshal.load(talk.buffer)
         if child := os.fork():
             print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), file=talk, flush=True)
             os._exit(0)
@@ -83,4 +63,4 @@ def watched_fork(connection, *streams):
 
 
 if __name__ == "__main__":
-    {"ask": ask, "serve": serve}[sys.argv[1]](socket.socket(fileno=int(sys.argv[2])), *sys.argv[3:])
+    serve(socket.socket(fileno=int(sys.argv[1])), sys.argv[2])

@@ -16,6 +16,7 @@ from functools import cache
 from pathlib import Path
 
 SCRIPT = Path(__file__).with_name("fork_server.py")
+STAND_IN = SCRIPT.with_name("stand_in.py")
 COMMAND = Path(sys.executable).parent / "quorumlab"
 READ_AT_START = ("PYTHON", "LANG", "LC_", "LD_", "NUMBA_", "HOME", "TZ", "XDG_CACHE", "XDG_CONFIG")
 """Beginnings of the variables that a fork would get too late."""
@@ -31,7 +32,7 @@ class WarmPython:
         self._channel, theirs = socket.socketpair()
         with theirs:
             self._server = subprocess.Popen(
-                [python, "-P", SCRIPT, "serve", str(theirs.fileno()), code],
+                [python, "-P", SCRIPT, str(theirs.fileno()), code],
                 env=environment,
                 cwd=SCRIPT.parent,
                 stdin=subprocess.PIPE,  # so that its streams are of the kind that forks get
@@ -46,7 +47,7 @@ class WarmPython:
         """Start `python SCRIPT ...` or `python -c CODE ...`, with options of `subprocess.Popen`."""
         reading, writing = os.pipe()
         passed = self._channel.fileno(), writing
-        ask = [sys.executable, "-I", "-S", SCRIPT, "ask", *map(str, passed), *arguments]
+        ask = [sys.executable, "-I", "-S", STAND_IN, *map(str, passed), *arguments]
         with os.fdopen(reading) as pipe:
             with os.fdopen(writing, "w"):
                 stand_in = subprocess.Popen(ask, pass_fds=passed, start_new_session=True, **options)
