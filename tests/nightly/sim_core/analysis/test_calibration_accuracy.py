@@ -30,6 +30,8 @@ def test_posterior_with_a_fitted_sd_is_as_wide_as_the_reference(name, sd):
 def test_posterior_is_at_least_as_good_as_the_published_smc_abc(task, data_folder):
     if not (data_folder / "sbibm").is_dir():
         pytest.skip("QUORUMLAB_DATA has no folder sbibm")
-    cases = {number: sbibm.observation(data_folder, task, number) for number in (1, 2, 3)}
+    # As in docs/appendix/accuracy.md: a score in ten dimensions takes many minutes.
+    numbers = (1,) if task == "gaussian_linear" else (1, 2, 3)
+    cases = {number: sbibm.observation(data_folder, task, number) for number in numbers}
     scores = [sbibm.score(sbibm.posterior(task, x, n), truth) for n, (x, truth) in cases.items()]
     assert np.mean(scores) <= sbibm.PUBLISHED[task][0]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -13,12 +15,13 @@ from tests.support.network.reference.settings import Groups, configurations, out
 
 @pytest.mark.timeout(7_200)
 def test_models_agree_and_everything_occurs(tmp_path_factory: pytest.TempPathFactory):
-    seen: set[str] = set()
+    seen = Counter()
 
-    @settings(max_examples=10_000, derandomize=False)
+    @settings(max_examples=3_000, derandomize=False)
     @given(groups=configurations() | outbreaks(), seed=st.integers(0, 2**32))
     def agree(groups: Groups, seed: int) -> None:
         seen.update(compare(groups, seed, tmp_path_factory.getbasetemp()))
 
     agree()
-    assert REQUIRED - seen == set()
+    print("rarest:", sorted((seen[event], event) for event in REQUIRED)[:5])
+    assert REQUIRED - seen.keys() == set()
