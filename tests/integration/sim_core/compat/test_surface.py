@@ -16,6 +16,7 @@ RELEASES = {
     f.stem: yaml.load(f.read_text(), yaml.CSafeLoader)
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
+NEWEST = "e0139dfc"
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",
@@ -100,16 +101,27 @@ def test_studies_and_profiles_stay(release):
     assert set(presets) <= record.overrides(ROOT).keys()
 
 
+def keys_to_try(release):
+    """Return the keys by choice, without the choices whose keys and values the newest release has too."""
+    newest = {} if release == NEWEST else RELEASES[NEWEST]["overrides"]
+    return {
+        choice: words
+        for choice, words in RELEASES[release]["overrides"].items()
+        if not choice or choice not in newest or not set(words) <= set(newest[choice])
+    }
+
+
 @each_release
 def test_every_key_of_every_choice_is_accepted(release, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "points.csv").write_text("simulation.nodes\n10\n20\n")
-    keys = RELEASES[release]["overrides"]
+    keys = keys_to_try(release)
     groups = {}
     for choice in keys:
         if choice and not choice.startswith(("+study", "profile", "model")):
             groups.setdefault(choice.partition("=")[0], []).append(choice)
-    rounds = range(max(map(len, groups.values())))  # composing is slow: take all groups at once
+    # Composing is slow: take all groups at once.
+    rounds = range(max(map(len, groups.values()), default=1))
     commands = [[choices[n % len(choices)] for choices in groups.values()] for n in rounds]
     commands[0].insert(0, "")  # the keys that need no choice
     commands += [["", choice] for choice in keys if choice.startswith("model")]

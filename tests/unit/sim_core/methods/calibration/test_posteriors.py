@@ -163,7 +163,7 @@ def test_good_fit_has_no_warning():
     ],
 )
 def test_doubt_is_named(simulate, observed, priors, settings, warning):
-    found = fitted(simulate, observed, priors, **{"noise": "normal", "runs": 2000} | settings)
+    found = fitted(simulate, observed, priors, **{"noise": "normal"} | settings)
     assert any(warning in text for text in found.warnings), found.warnings
 
 
