@@ -1,6 +1,6 @@
 """The vectorised model equals the plain one, entry by entry, on random small networks.
 
-`tests/nightly/sim_core/network/test_reference.py` compares thousands; see docs/built-in/model.md#9-determinism.
+`tests/nightly/sim_core/network/test_reference.py` compares thousands.
 """
 
 from __future__ import annotations
