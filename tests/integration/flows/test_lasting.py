@@ -91,7 +91,7 @@ def test_checkpoints_count_in_the_estimate_of_the_disk(monkeypatch):
 
 @pytest.mark.nightly
 def test_table_beyond_its_limit_is_dropped_within_two_gigabytes():
-    done = attempt("--model", "m.py:Boom", *TABLES, "simulation.steps=400", "checkpoints=false")
+    done = attempt("--model", "m.py:Boom", *TABLES, "simulation.steps=400")
     assert (done.code, "The table agents is not kept" in done.out) == (0, True), done
 
 
