@@ -156,7 +156,7 @@ def test_small_file_of_a_huge_table_is_refused(capped: Call, tmp_path: Path, kin
 def test_records_with_names_of_their_own_are_dropped(capped: Call, tmp_path: Path) -> None:
     result = "{'wait': 2.5, 'events': [{f'agent {n}': n} for n in range(100_000)]}"
     (tmp_path / "m.py").write_text(f"def log(seed):\n    return {result}\n")
-    done = capped(*RUN, "--model", "m.py:log", "limits.memory_mb=500")
+    done = capped(*RUN, "--model", "m.py:log", "limits.memory_mb=500", "check_seed=false")
     assert done.code == 0, done.err
     assert "too many: events" in " ".join((done.out + done.err).split())
 
@@ -175,7 +175,9 @@ def test_error_of_a_model_that_prints_400_mb_is_shown(capped: Call, tmp_path: Pa
 )
 def test_result_is_found_after_much_output(capped: Call, tmp_path: Path, noise: str) -> None:
     command = noise + """; echo; echo '{{"wait": 2.5, "seed": {seed}}}'"""
-    done = capped(*RUN, "--model", command, "experiment.name=loud", "limits.memory_mb=500")
+    done = capped(
+        *RUN, "--model", command, "experiment.name=loud", "limits.memory_mb=500", "check_seed=false"
+    )
     assert done.code == 0, done.err
     summary = json.loads((tmp_path / "workspace/experiments/loud/summary.json").read_text())
     assert [run["metrics"]["wait"] for run in summary["runs"]] == [2.5]

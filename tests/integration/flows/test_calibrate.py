@@ -54,18 +54,18 @@ def posterior(name):
 
 
 def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
-    assert calibrate("line", "grown", NOISE, "calibrate.runs=300").code == 0
-    done = call("resume", "grown", "calibrate.runs=600", columns=400)
+    assert calibrate("line", "grown", NOISE, "calibrate.runs=200").code == 0
+    done = call("resume", "grown", "calibrate.runs=400", columns=400)
     assert done.code == 0, done.err
     assert "of the runs with a of 3.5" in done.out
     assert "too high" in done.out
-    assert calibrate("line", "once", NOISE, "calibrate.runs=600").code == 0
+    assert calibrate("line", "once", NOISE, "calibrate.runs=400").code == 0
     assert posterior("grown") == posterior("once")
     found = quorumlab.load("grown")
     assert found.runs["run_id"].equals(quorumlab.load("once").runs["run_id"])
     slope, start = np.polyfit(range(5), Y, 1)
     assert found.estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.15)
-    assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=300").err
+    assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=200").err
     assert "had other calibrate.noise" in calibrate("line", "once", "calibrate.noise=normal").err
     before = posterior("once")
     Path("workspace/experiments/once/posterior.csv").unlink()

@@ -21,11 +21,10 @@ def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, list[Any]]:
 @pytest.mark.parametrize(
     "executor",
     [
-        ("executor=processes", "executor.num_cpus=2"),
         ("executor=auto", "executor.min_nodes=1", "executor.num_cpus=2"),
-        ("executor=ray_cluster", "executor.min_nodes=1000", "executor.num_cpus=1"),
+        ("executor=ray_cluster", "executor.min_nodes=1000", "executor.num_cpus=2"),
     ],
-    ids=["processes", "two Ray workers", "network too small for a cluster"],
+    ids=["two Ray workers", "processes, for a network that is too small for a cluster"],
 )
 def test_executors_leave_the_same_ledger(
     tmp_path: Path, expected: dict[str, list[Any]], executor: tuple[str, ...]

@@ -64,23 +64,30 @@ def benchmark(*settings, against="before"):
     ],
 )
 def test_benchmark_compares_every_step_and_file_and_names_them(old, new, said):
-    ran(*MODEL, "simulation.steps=4", name="before")
+    ran(*MODEL, "simulation.steps=4", "check_seed=false", name="before")
     write({"m.py": POND.replace(old, new)})
     assert said in benchmark("simulation.steps=4")
 
 
 def test_benchmark_says_that_it_has_not_compared_draws():
     draws = "uncertainty.factors={parameters.quota: {low: 1, high: 2}}"
-    ran(*MODEL, draws, "simulation.steps=4", name="before")
+    ran(*MODEL, draws, "simulation.steps=4", "check_seed=false", name="before")
     write({"m.py": POND.replace("1 * self", "2 * self")})
     assert "Not compared: the values that the experiment before" in benchmark("simulation.steps=4")
     assert "The results differ" in benchmark("simulation.steps=4", draws)
 
 
 def test_benchmark_names_the_settings_of_an_experiment_that_it_has_left_out():
-    ran("-m", *MODEL, "parameters.quota=1,2", "simulation.steps=4", name="before")
+    ran(
+        "-m",
+        *MODEL,
+        "parameters.quota=1,2",
+        "simulation.steps=4",
+        "check_seed=false",
+        name="before",
+    )
     write({"m.py": POND.replace("1 * self", "2 * self")})
-    said = benchmark()
+    said = benchmark("simulation.steps=5")
     assert "identical" not in said
     advice = re.search("Not compared: the settings of the experiment before.* use: (.*)", said)[1]
     assert "fish in step 1 is 98, and was 99" in benchmark(*shlex.split(advice))

@@ -35,7 +35,7 @@ def test_stopped_experiment_goes_on(tmp_path: Path) -> None:
     program = Program(tmp_path)
     interrupt(program, signal.SIGINT)
     interrupt(program, signal.SIGTERM)
-    done = program.run(*command(program, *OPTIONS))
+    done = program.run(*command(program, *OPTIONS, "executor=inline"))
     assert done.returncode == 0, done.stderr
     runs = program.summary()["runs"]
     assert [run["steps"] for run in runs] == [STEPS] * 2

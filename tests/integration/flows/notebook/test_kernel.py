@@ -92,7 +92,7 @@ def test_edits_give_new_results_and_a_restart_the_old_ones(tmp_path):
     with kernel_in(folder := tmp_path / "project") as kernel:
         assert "(0 reused)" in kernel.line("first = sweep()")
         assert "Town_from_cells.py changed" in kernel.line("RATES['gain'] = 50; sweep();")
-        assert "(0 reused)" in kernel.line("class Miser(Saver): pass\nsweep();")
+        assert "(0 reused)" in kernel.line("class Miser(Saver): pass\nsweep('executor=inline');")
         (_, chart), *_ = kernel.run("first.plot().properties(title='Mine')")
         assert "Mine" in chart["data"]["image/svg+xml"]
         assert "text/html" not in chart["data"]

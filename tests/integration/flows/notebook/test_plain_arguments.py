@@ -82,14 +82,14 @@ def test_the_recorded_command_makes_the_same_runs(models):
 
 def test_a_tuple_is_one_value_and_a_label_is_rounded(models, capsys):
     grid = {"a": (1, 2), "b": [0.1 + 0.2, 1.0]}
-    done = run(*QUICK, model=models.echo, parameters=grid, replicates=1)
+    done = run(*ONLY_RUNS, model=models.echo, parameters=grid, replicates=1)
     assert list(done.runs["label"]) == ["b-0.3", "b-1.0"]
     assert "To sweep it, pass a list" in capsys.readouterr().out
 
 
 def test_search_takes_the_same_arguments(models):
     plain = {"model": models.bowl, "parameters": {"centre": 2}, "replicates": 2, "name": "s"}
-    found = optimise(*QUICK, metric="y:lower", factors={"x": range(4)}, **plain)
+    found = optimise(*ONLY_RUNS, metric="y:lower", factors={"x": range(4)}, **plain)
     assert (found.name, *found.trials.query("is_best")["parameters.x"]) == ("s", 2)
     with pytest.raises(UserError, match="given twice"):
         optimise(metric="y:lower", factors={"centre": [1, 2]}, **plain)
@@ -118,7 +118,8 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
 @pytest.mark.usefixtures("models")
 @pytest.mark.filterwarnings("ignore::FutureWarning", "ignore::DeprecationWarning")
 @pytest.mark.parametrize(
-    ("words", "steps"), [(QUICK, [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])]
+    ("words", "steps"),
+    [((*QUICK, "check_seed=false"), [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])],
 )
 def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
     grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
@@ -129,7 +130,7 @@ def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
 
 
 def test_rows_of_a_function_have_its_metrics(models):
-    done = run(*QUICK, model=models.bowl, parameters={"x": [1, 5], "centre": 2}, replicates=1)
+    done = run(*ONLY_RUNS, model=models.bowl, parameters={"x": [1, 5], "centre": 2}, replicates=1)
     assert [(row["x"], row["centre"], row["y"]) for row in done] == [(1, 2, 1), (5, 2, 9)]
     assert (len(done), done[-1]["y"]) == (2, 9)
 
@@ -164,7 +165,8 @@ def test_rows_never_join_different_collections():
 
 def test_a_calibration_keeps_its_parameters_fixed(models):
     done = calibrate(
-        *QUICK,
+        *ONLY_RUNS,
+        "isolation=none",
         model=models.bowl,
         parameters={"centre": -2},
         factors={"x": {"low": 0, "high": 4}},

@@ -25,7 +25,6 @@ from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.process_executor import ProcessExecutor
-from quorumlab.tasks.execution.ray_start import LOCAL_SETTINGS
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
@@ -165,31 +164,6 @@ def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
             ray.get(ray.remote(lambda: 1 / 0).remote())
     assert "ZeroDivisionError" in describe(raised.value)
     assert "executor=processes" in describe(raised.value)
-
-
-ASK = "import ray, sys; ray.init(sys.argv[1], log_to_driver=False); print(ray.is_initialized())"
-WRONG_TOKEN = {"RAY_AUTH_TOKEN": "f" * 64, "RAY_NUM_REDIS_GET_RETRIES": "2"}
-"""By default, Ray tries it 20 times, a second apart."""
-
-
-def test_ray_asks_for_a_token_that_this_process_alone_knows() -> None:
-    with open_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
-        import ray  # not before its token is known
-
-        address = ray.get_runtime_context().gcs_address
-        with_token, without = (
-            subprocess.run(
-                [sys.executable, "-c", ASK, address],
-                env={**os.environ, **LOCAL_SETTINGS, **changes},
-                capture_output=True,
-                text=True,
-                check=False,
-            )
-            for changes in ({}, WRONG_TOKEN)
-        )
-    assert with_token.stdout == "True\n", with_token.stderr
-    assert without.returncode != 0
-    assert "token is missing or incorrect" in without.stderr
 
 
 def test_worker_loads_no_library_that_a_run_does_not_need() -> None:

@@ -16,11 +16,18 @@ from tests.support.services.ray_cluster import PATIENCE_SECONDS, PATIENT, SMALL,
 from tests.support.services.receivers import receiving
 
 LOCAL = """
-import os, time
+import os, subprocess, sys, time
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.tasks.execution.ray_executor import ray_executor
+from quorumlab.tasks.execution.ray_start import LOCAL_SETTINGS
+ASK = "import ray, sys; ray.init(sys.argv[1], log_to_driver=False)"
+WRONG = {"RAY_AUTH_TOKEN": "f" * 64, "RAY_NUM_REDIS_GET_RETRIES": "2"}  # by default 20
 with ray_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
     import ray
+    ask = [sys.executable, "-c", ASK, ray.get_runtime_context().gcs_address]
+    for name, changes in (("its token", {}), ("another token", WRONG)):
+        done = subprocess.run(ask, env=os.environ | LOCAL_SETTINGS | changes)
+        print(name, "is refused" if done.returncode else "is accepted")
     print("home:", ray.get(ray.remote(lambda: os.environ["HOME"]).remote()))
     time.sleep(600)
 """
@@ -67,9 +74,11 @@ def start_ray(command, home, ready, **environment):
         return said.read_text()
 
 
-def test_local_ray_is_quiet_and_workers_keep_their_home(outside, tmp_path):
+def test_local_ray_is_quiet_asks_for_its_token_and_keeps_the_home(outside, tmp_path):
     output = start_ray([sys.executable, "-P", "-c", LOCAL], tmp_path, ready="home:")
     assert outside.received == []
+    for text in ("its token is accepted", "another token is refused", "missing or incorrect"):
+        assert text in output
     assert f"home: {tmp_path}\n" in output
     assert list(tmp_path.iterdir()) == []
 

@@ -126,30 +126,30 @@ def test_copy_of_a_workspace_leaves_the_runs_of_its_original(store, folder):
     assert store.runs() == before
 
 
-def test_runs_without_a_mark_are_told_apart_also_after_a_kill(server, folder, monkeypatch):
-    server.unmark(server.run(folder / "theirs"))
-    before = server.runs()
-    server.unmark(server.run(folder / "ours"))
+def test_runs_without_a_mark_are_told_apart_also_after_a_kill(store, folder, monkeypatch):
+    store.unmark(store.run(folder / "theirs"))
+    before = store.runs()
+    store.unmark(store.run(folder / "ours"))
     with monkeypatch.context() as patch:
         patch.setattr(MlflowClient, "delete_run", MagicMock(side_effect=KilledError))
         with pytest.raises(KilledError):
-            server.run(folder / "ours", replicates=2)
-    server.run(folder / "ours", replicates=2)
-    assert len(server.runs()) == 4
-    server.unmark(set(server.runs()))
+            store.run(folder / "ours", replicates=2)
+    store.run(folder / "ours", replicates=2)
+    assert len(store.runs()) == 4
+    store.unmark(set(store.runs()))
     clean(folder / "ours")
-    assert server.runs() == before
+    assert store.runs() == before
 
 
-def test_experiment_that_starts_over_renames_only_its_own_runs(server, folder, monkeypatch):
-    theirs = server.run(folder / "theirs")
-    server.unmark(theirs)
+def test_experiment_that_starts_over_renames_only_its_own_runs(store, folder, monkeypatch):
+    theirs = store.run(folder / "theirs")
+    store.unmark(theirs)
     for run in theirs:  # as in quorumlab 0.1
-        server.client.delete_tag(run, "mlflow.quorumlab.began")
-    before, kept = server.runs(), server.run(folder / "ours")
+        store.client.delete_tag(run, "mlflow.quorumlab.began")
+    before, kept = store.runs(), store.run(folder / "ours")
     monkeypatch.setattr(identity, "model_version", lambda: "another")
-    server.run(folder / "ours")
-    after = server.runs()
+    store.run(folder / "ours")
+    after = store.runs()
     assert {run: after[run] for run in theirs} == before
     assert {run for run in after if after[run]["quorumlab.experiment"] != "baseline"} == kept
 

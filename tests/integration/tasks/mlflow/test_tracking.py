@@ -111,6 +111,13 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
     assert {"summary.json", "report.html", "comparison.json", "plots", "steps.parquet"} <= uploaded
 
 
+@pytest.fixture
+def _no_pictures(monkeypatch):
+    """`publish` always draws them, which takes seconds. test_every_model.py looks for them."""
+    monkeypatch.setattr("quorumlab.tasks.write_results._pictures", lambda *_: {})
+
+
+@pytest.mark.usefixtures("_no_pictures")
 def test_publishing_again_completes_what_is_missing_and_doubles_nothing(folder: Path) -> None:
     run(folder)
     before, client = content(folder), client_of(folder)
@@ -164,6 +171,7 @@ def test_server_with_a_login_names_the_variables_that_work(
         server.shutdown()
 
 
+@pytest.mark.usefixtures("_no_pictures")
 def test_wrong_address_is_not_remembered(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     run(folder)
@@ -228,6 +236,7 @@ def test_killed_publication_is_completed_by_the_next_command(
     assert len(found["none"]["curve"]) == 14
 
 
+@pytest.mark.usefixtures("_no_pictures")
 def test_a_server_that_is_away_is_named_without_its_password(
     folder: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

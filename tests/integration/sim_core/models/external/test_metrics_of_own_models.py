@@ -35,7 +35,13 @@ class Wave:
     def metrics(self):
         return {"ill": self.ill}
 """
-QUICK = "orchestrator=none", "tracking=off", "output.plots=false", "executor=inline"
+QUICK = (
+    "orchestrator=none",
+    "tracking=off",
+    "output.plots=false",
+    "executor=inline",
+    "check_seed=false",
+)
 
 
 @pytest.fixture(autouse=True)
