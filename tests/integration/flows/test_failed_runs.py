@@ -107,10 +107,11 @@ def test_the_printed_command_stops_the_debugger_at_the_error(fail):
     _, said = fail()
     debugged = subprocess.run(
         ["sh", "-c", said.splitlines()[-1]],
-        input="continue\np seed * 2, mode\nquit\nquit\n",
+        input="p seed * 2, mode\nquit\n",
         env=os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.defpath}"},
         capture_output=True,
         text=True,
-        check=True,
+        check=False,
     )
+    assert debugged.returncode == 1, "the run has failed again"
     assert "(84, 'raises')" in debugged.stdout

@@ -43,8 +43,11 @@ def test_collect_again_decides_when_the_reporters_are_read(model, again, metric,
 def test_own_run_is_named_also_beside_runs_that_did_not_try_it():
     (warning,) = ran("--model", "m.py:Divides", "experiment.seed=2", UNCHECKED).warnings
     assert "was not tried" in warning
-    found = ran("--model", "m.py:Divides", "experiment.seed=2")
-    assert ["m.py:Divides.run" in warning for warning in found.warnings] == [True]
+    found = ran("--model", "m.py:Divides", "experiment.seed=2", "experiment.replicates=3")
+    assert "2 reused" in found.said
+    (warning,) = found.warnings
+    assert "Divides.run" in warning
+    assert "was not tried" not in warning
 
 
 def test_own_run_with_the_same_numbers_gets_no_warning():
