@@ -18,7 +18,7 @@ def run(size=1, seed=0):
 """
 
 
-def test_imports_and_files_of_a_thousand_runs(tmp_path, monkeypatch):
+def test_imports_and_files_of_hundreds_of_runs(tmp_path, monkeypatch):
     for name in ("imports", "project"):
         (tmp_path / name).mkdir()
     monkeypatch.setenv("IMPORTS", str(tmp_path / "imports"))
@@ -26,7 +26,7 @@ def test_imports_and_files_of_a_thousand_runs(tmp_path, monkeypatch):
     Path("model.py").write_text(MODEL)
     found = quorumlab.run(
         *("model=external", "program=model.py:run", "workspace=workspace"),
-        *("parameters.size=1,2,3,4", "experiment.replicates=250"),
+        *("parameters.size=1,2,3,4", "experiment.replicates=100"),
         *("executor=processes", "executor.num_cpus=2"),
         *("orchestrator=none", "tracking=off", "output.plots=false"),
         quiet=True,

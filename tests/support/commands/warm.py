@@ -90,13 +90,12 @@ def start_process(argv, *, env, is_cold=False, **options):
     """Like `subprocess.Popen` with a new session. `quorumlab` and `python -c` start warm if they can."""
     argv = list(map(str, argv))
     if IS_POSSIBLE and USUAL and not is_cold and read_at_start(env) == read_at_start(USUAL):
-        if argv[0] == str(COMMAND):
-            return _with_quorumlab().start(*argv, env=env, **options)
-        if argv[0].endswith("/bin/quorumlab"):  # of another installation
-            python = Path(argv[0]).with_name("python")
+        program = Path(argv[0])
+        python = sys.executable if program.parent == COMMAND.parent else program.with_name("python")
+        if argv[0].endswith("/bin/quorumlab"):
             return _with_quorumlab(python).start(*argv, env=env, **options)
-        if argv[:2] == [sys.executable, "-c"]:
-            return _with_quorumlab().start(*argv[1:], env=env, **options)
+        if argv[:2] == [str(python), "-c"] and program.with_name("quorumlab").is_file():
+            return _with_quorumlab(python).start(*argv[1:], env=env, **options)
     return subprocess.Popen(argv, env=env, start_new_session=True, **options)
 
 
@@ -116,7 +115,7 @@ def read_at_start(environment):
 
 
 @cache
-def _with_quorumlab(interpreter=sys.executable):
+def _with_quorumlab(interpreter):
     preload = str(Path(__file__).with_name("preload.py"))
     code = f"import runpy; after_fork = runpy.run_path({preload!r})['preload']()"
     variables = {k: v for k, v in USUAL.items() if not k.startswith("PREFECT_")}

@@ -6,6 +6,7 @@ With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
 import json
 import subprocess
 import time
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -76,7 +77,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
 
 
 def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
-    assert next_night(services)["state_name"] == "Completed"
+    first_night(services)
     data = project.folder / "data/growth.csv"
     original = data.read_bytes()
     save(project, "data/growth.csv")
@@ -124,6 +125,18 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
     page.goto(f"{address}/#/compare-runs?runs={runs}&experiments={groups}")
     for row in ("boats 20 30", "quota 4.0 4.0", "decision adopted", commit.strip()):
         expect(page.get_by_role("row", name=row)).to_be_attached()
+
+
+def first_night(services):
+    """Give the study its reference. A call of the flow takes far less time than a worker's start."""
+    project = services.program
+    variables = project.environment | {
+        "PREFECT_API_URL": services.entries["Prefect"]["address"],
+        "PREFECT_API_AUTH_STRING": ":".join(services.password),
+        "QUORUMLAB_OVERRIDES": "output.plots=false validation=off executor=inline",
+    }
+    python = replace(project, command=project.command.with_name("python"), environment=variables)
+    run(python, "-c", "from quorumlab.flows.study import study; study('example')")
 
 
 def next_night(services):

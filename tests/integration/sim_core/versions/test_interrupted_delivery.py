@@ -15,6 +15,7 @@ from quorumlab.sim_core.machine import fault_points
 from tests.support.commands.inline import call
 from tests.support.commands.program import COMMAND
 from tests.support.commands.projects import SETTINGS, command, write
+from tests.support.commands.warm import run_process
 from tests.support.own_models.deliveries import BEFORE, expect_delivered_once, expect_whole
 
 RUN = ("m.py:f", "experiment.replicates=2", "experiment.name=e")
@@ -23,7 +24,8 @@ FULL = OSError(errno.ENOSPC, "No space left on device")
 
 def killed_at(fault, *overrides):
     arguments = [COMMAND, "run", "--model", RUN[0], *SETTINGS, *RUN[1:], *overrides]
-    done = subprocess.run(arguments, env=os.environ | {"QUORUMLAB_FAULT": f"{fault}:kill"})
+    environment = os.environ | {"QUORUMLAB_FAULT": f"{fault}:kill"}
+    done = run_process(arguments, env=environment, stdout=None, stderr=None)
     assert done.returncode == -signal.SIGKILL
 
 

@@ -16,11 +16,10 @@ from tests.support.faults import fault_points
 
 
 @pytest.mark.parametrize(
-    ("kind", "fault", "report", "culprit"),
+    ("kind", "fault", "report", "culprits"),
     [
-        ("time", "delay", "time.txt", "_delay"),
-        ("growth", "leak", "growth.txt", "fault_points.py"),
-        ("growth", "leak", "growth.txt", "(+614"),  # KiB in 24 steps
+        ("time", "delay", "time.txt", ["_delay"]),
+        ("growth", "leak", "growth.txt", ["fault_points.py", "(+614"]),  # KiB in 24 steps
     ],
 )
 def test_profile_names_the_culprit_and_changes_no_result(
@@ -29,7 +28,7 @@ def test_profile_names_the_culprit_and_changes_no_result(
     kind: ProfileKind,
     fault: str,
     report: str,
-    culprit: str,
+    culprits: list[str],
 ) -> None:
     monkeypatch.setattr(fault_points, "_FAULTS", fault_points.parse_faults(f"step:0:{fault}"))
     monkeypatch.setattr(fault_points, "_LEAKED", [])
@@ -40,7 +39,8 @@ def test_profile_names_the_culprit_and_changes_no_result(
     items = list(simulate_with_profilers([(with_profiler(spec, kind), None)]))
     assert [item.head for item in items if isinstance(item, Segment)] == plain
     reports = {item.name: item.content.decode() for item in items if isinstance(item, Attachment)}
-    assert culprit in reports[report]
+    for culprit in culprits:
+        assert culprit in reports[report]
 
 
 def test_missing_profiler_is_named(
