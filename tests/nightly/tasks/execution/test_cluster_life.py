@@ -49,7 +49,7 @@ def test_cluster_grows_at_once_and_shrinks_also_after_a_kill(project, monkeypatc
             await_workers(cluster, 4)
             log = (cluster.folder / "session_latest/logs/monitor.log").read_text()
             decisions = [int(n) for n in re.findall(DECISION[version], log)]
-            # Four is the limit, so any further node replaces one that Ray has removed.
+            # While nodes start slowly, Ray may exceed its own limit of four, and then removes the rest.
             assert 4 in (decisions[0], sum(decisions[:2])), log
             assert psutil.Process(process.pid).num_threads() < 50
             assert len(killed.query("SELECT 1 FROM run WHERE state = 'running'")) < 50
