@@ -48,9 +48,15 @@ def _files_of(classes: Iterable[type]) -> Iterator[str]:
         if name.partition(".")[0] not in ("mesa", "mesa_geo", "agentpy") or ".examples" in name
     )
     for name, file in loaded_files().items():
-        is_of_model = is_own_file(file) or f"{name}.".startswith(packages)
+        is_of_project = is_own_file(file) and not _is_quorumlab(name)
+        is_of_model = is_of_project or f"{name}.".startswith(packages)
         if file.endswith(".py") and is_of_model and Path(file).is_file():
             yield file
+
+
+def _is_quorumlab(module: str) -> bool:
+    """Return whether a module is ours. In a clone, its place does not show that it is a library."""
+    return module.strip(".").partition(".")[0] == "quorumlab"
 
 
 def _trees(files: Iterable[str]) -> Iterator[ast.AST]:
@@ -78,7 +84,7 @@ def _imported(tree: ast.AST, file: Path, folders: list[Path]) -> Iterator[str]:
         for folder in list(file.parents)[level - 1 : level] if level else folders:
             for name in (module, *(f"{module}.{each.name}" for each in node.names)):
                 path = folder.joinpath(*name.split("."))
-                if path != folder or level:
+                if level or (path != folder and not _is_quorumlab(name)):
                     yield from filter(is_own_file, (f"{path}.py", f"{path}/__init__.py"))
 
 

@@ -43,3 +43,20 @@ def test_only_code_that_can_clear_the_models_flag_counts(code, tmp_path, monkeyp
     monkeypatch.setitem(sys.modules, "ending", module)
     monkeypatch.setattr(own_end, "is_own_file", lambda _: False)  # as if it were installed
     assert own_end.can_end_itself(module.Model) == (code in ENDING)
+
+
+@pytest.mark.parametrize("is_loaded", [False, True])
+@pytest.mark.parametrize("line", ["import {}.stop", "from {} import stop"])
+@pytest.mark.parametrize("package", ["helpers", "quorumlab"])
+def test_a_clone_of_quorumlab_is_no_part_of_the_model(
+    package, line, is_loaded, tmp_path, monkeypatch
+):
+    model, stop = tmp_path / "ending.py", tmp_path / package / "stop.py"
+    model.write_text(method(line.format(package)))
+    stop.parent.mkdir()
+    stop.write_text("def finish(world):\n    world.running = False")
+    loaded = {"ending": str(model)} | ({f"{package}.stop": str(stop)} if is_loaded else {})
+    monkeypatch.setattr(own_end, "loaded_files", lambda: loaded)
+    monkeypatch.syspath_prepend(tmp_path)
+    found = own_end.can_end_itself(type("Model", (), {"__module__": "ending"}))
+    assert found == (package == "helpers")
