@@ -72,40 +72,57 @@ def moved(points: Array, gaps: Array, rng: np.random.Generator) -> tuple[Array, 
     `points` are in normal scores, and `gaps` in standard deviations of the noise. There must be more
     than twice as many runs as parameters.
     """
-    in_scores = _moved(points, gaps, rng)
+    in_scores = _Descent(points, gaps, rng)
     # If priors are flat, the model is smoother in their quantiles.
-    found, runs, explained = _moved((ndtr(points) - 0.5) / SD_OF_FLAT, gaps, rng)
-    if explained <= in_scores[2]:
-        return np.clip(in_scores[0], -MAX_SCORE, MAX_SCORE), *in_scores[1:]
-    reflected = 1 - np.abs((found * SD_OF_FLAT + 0.5) % 2 - 1)
-    return np.clip(ndtri(reflected), -MAX_SCORE, MAX_SCORE), runs, explained
+    in_quantiles = _Descent((ndtr(points) - 0.5) / SD_OF_FLAT, gaps, rng)
+    better = in_scores if in_quantiles.explained <= in_scores.explained else in_quantiles
+    found = better.ends()
+    if better is in_quantiles:
+        reflected = 1 - np.abs((found * SD_OF_FLAT + 0.5) % 2 - 1)
+        found = ndtri(reflected)
+    return np.clip(found, -MAX_SCORE, MAX_SCORE), better.runs, better.explained
 
 
-def _moved(points: Array, gaps: Array, rng: np.random.Generator) -> tuple[Array, Indices, float]:
-    centre, d = points.mean(axis=0), points.shape[1]
-    sizes, axes = np.linalg.eigh(np.atleast_2d(np.cov(points.T)))
-    sizes = np.sqrt(np.maximum(sizes, 1e-12 * sizes.max() + 1e-24))
-    to_points, places = (axes * sizes).T, (points - centre) @ axes / sizes
-    surface, left, explained = _regression(places, gaps)
-    runs = np.arange(N_MOVED) % len(points)
-    starts, offsets = places[runs], left[runs] + rng.standard_normal((N_MOVED, left.shape[1]))
-    from_prior = rng.standard_normal((N_MOVED, d)) - centre
+class _Descent:
+    """A regression, and the noise with which each run descends on it."""
 
-    def cost(at: Array, damping: Array) -> Array:
-        misfit = ((surface.at(at)[0] + offsets) ** 2).sum(axis=1)
-        prior = ((at @ to_points - from_prior) ** 2).sum(axis=1)
-        return np.asarray(misfit + prior + damping * ((at - starts) ** 2).sum(axis=1))
+    def __init__(self, points: Array, gaps: Array, rng: np.random.Generator) -> None:
+        self._centre: Array = points.mean(axis=0)
+        sizes, axes = np.linalg.eigh(np.atleast_2d(np.cov(points.T)))
+        sizes = np.sqrt(np.maximum(sizes, 1e-12 * sizes.max() + 1e-24))
+        self._to_points, places = (axes * sizes).T, (points - self._centre) @ axes / sizes
+        self._surface, left, self.explained = _regression(places, gaps)
+        self.runs = np.arange(N_MOVED) % len(points)
+        self._starts = places[self.runs]
+        self._offsets = left[self.runs] + rng.standard_normal((N_MOVED, left.shape[1]))
+        self._from_prior = rng.standard_normal(self._starts.shape) - self._centre
+        self._reach = np.exp(rng.uniform(np.log(REACH[0]), np.log(REACH[1]), N_MOVED))
 
-    reach = np.exp(rng.uniform(np.log(REACH[0]), np.log(REACH[1]), N_MOVED))
-    damping, at, share = cost(starts, 0 * reach) / reach**2, starts, np.ones(N_MOVED)
-    for _ in range(N_STEPS):
-        predicted, slopes = surface.at(at)
-        gradient = np.einsum("ndg,ng->nd", slopes, predicted + offsets)
-        gradient += (at @ to_points - from_prior) @ to_points.T + damping[:, None] * (at - starts)
+    def ends(self) -> Array:
+        """Return the points that the runs reach."""
+        at, share = self._starts, np.ones(N_MOVED)
+        costs = self._cost(at, np.zeros(N_MOVED))
+        damping = costs / self._reach**2
+        for _ in range(N_STEPS):
+            tried = at - share[:, None] * self._steps(at, damping)
+            new_costs = self._cost(tried, damping)
+            is_better = new_costs < costs
+            at = np.where(is_better[:, None], tried, at)
+            costs = np.where(is_better, new_costs, costs)
+            share = np.where(is_better, share, share / 3)
+        return np.asarray(self._centre + at @ self._to_points)
+
+    def _cost(self, at: Array, damping: Array) -> Array:
+        misfit = ((self._surface.at(at)[0] + self._offsets) ** 2).sum(axis=1)
+        prior = ((at @ self._to_points - self._from_prior) ** 2).sum(axis=1)
+        return np.asarray(misfit + prior + damping * ((at - self._starts) ** 2).sum(axis=1))
+
+    def _steps(self, at: Array, damping: Array) -> Array:
+        (predicted, slopes), to_points = self._surface.at(at), self._to_points
+        gradient = np.einsum("ndg,ng->nd", slopes, predicted + self._offsets)
+        of_prior = (at @ to_points - self._from_prior) @ to_points.T
+        gradient += of_prior + damping[:, None] * (at - self._starts)
         stiffness = slopes @ slopes.transpose(0, 2, 1) + to_points @ to_points.T
-        stiffness += damping[:, None, None] * np.eye(d)
-        steps = np.einsum("nde,ne->nd", np.linalg.pinv(stiffness, hermitian=True), gradient)
-        tried = at - share[:, None] * steps
-        is_better = cost(tried, damping) < cost(at, damping)
-        at, share = np.where(is_better[:, None], tried, at), np.where(is_better, share, share / 3)
-    return centre + at @ to_points, runs, explained
+        stiffness += damping[:, None, None] * np.eye(at.shape[1])
+        inverse = np.linalg.pinv(stiffness, hermitian=True)
+        return np.asarray(np.einsum("nde,ne->nd", inverse, gradient))
