@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.ledger.validation_report import (
@@ -39,7 +40,9 @@ class Total:
         self.error = self.error or error_of(outcome)
         if "element_count" in result:
             self._counts.update({key: int(result.get(key) or 0) for key in COUNTS})
-            self._examples += result.get("partial_unexpected_list", [])
+            # PostgreSQL's sums are decimals. To convert one, the library inspects the whole stack.
+            examples = result.get("partial_unexpected_list", [])
+            self._examples += [float(v) if isinstance(v, Decimal) else v for v in examples]
             del self._examples[MAX_EXAMPLES:]
 
     def result(self) -> dict[str, Any]:
