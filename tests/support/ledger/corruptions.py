@@ -18,7 +18,7 @@ from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.entries import METRIC_COUNTS
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.runs.plan import result_relevant
-from tests.support.ledger.ledger_tools import execute, open_ledger, rechain, register, run_specs
+from tests.support.ledger.ledger_tools import execute, open_ledger, rechain_in, register, run_specs
 
 CAMPAIGNS = [
     {"family": "port_scan", "start": 4, "duration": 10, "node_share": 0.7, "flow_share": 0.4},
@@ -447,14 +447,13 @@ def corrupt(sound: Path, folder: Path, corruptions: Mapping[str, Corruption]) ->
     """Return a copy of a ledger with one more run for each corruption."""
     database = folder / "ledger.db"
     shutil.copy(sound, database)
-    for run, (name, corruption) in enumerate(corruptions.items(), len(SETTINGS) + 1):
-        source = list(SETTINGS).index(corruption.settings) + 1
-        with closing(sqlite3.connect(database)) as db, db:
+    with closing(sqlite3.connect(database)) as db, db:
+        for run, (name, corruption) in enumerate(corruptions.items(), len(SETTINGS) + 1):
+            source = list(SETTINGS).index(corruption.settings) + 1
             assert copy_run(db, source, run, name) == key_of(name)
-        if not corruption.rehash:
-            rechain(database, key_of(name))
-        with closing(sqlite3.connect(database)) as db, db:
+            if not corruption.rehash:
+                rechain_in(db, key_of(name))
             corruption.change(db, run)
-        if corruption.rehash:
-            rechain(database, key_of(name))
+            if corruption.rehash:
+                rechain_in(db, key_of(name))
     return database

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -77,39 +78,39 @@ def rechain(database: Path, run_id: str, *, with_links: bool = True) -> None:
     Updates the digests of stored kinds, all block hashes, and the heads of the run, its summaries and links.
     """
     with closing(sqlite3.connect(database)) as db, db:
-        run, detail = db.execute(
-            "SELECT id, detail FROM run WHERE run_key = ?", (run_id,)
-        ).fetchone()
-        previous = first_hash(run_id)
-        blocks = db.execute("SELECT step, digests FROM block WHERE run = ? ORDER BY step", (run,))
-        for step, stored in blocks.fetchall():
-            digests = [stored[at : at + HASH_BYTES] for at in range(0, len(stored), HASH_BYTES)]
-            for place, kind in enumerate(ENTRIES):
-                if kind.name in KEPT[detail]:
-                    rows = _rows(db, kind.name, run, step)
-                    digests[place] = digest(kind.name, len(rows), pack_records(kind, rows))
-            following = block_hash(previous, step, b"".join(digests))
-            db.execute(
-                "UPDATE block SET previous = ?, hash = ?, digests = ? WHERE run = ? AND step = ?",
-                (previous, following, b"".join(digests), run, step),
-            )
-            previous = following
-            db.execute(
-                "UPDATE summary SET head = ? WHERE run = ? AND horizon = ?",
-                (previous.hex(), run, step + 1),
-            )
-            db.execute(
-                "UPDATE experimentrun SET ledger_head = ? WHERE run = ? AND steps_done = ? AND ?",
-                (previous.hex(), run, step + 1, with_links),
-            )
-        db.execute("UPDATE run SET head = ? WHERE id = ?", (previous.hex(), run))
-    db.close()
+        rechain_in(db, run_id, with_links=with_links)
 
 
-def _rows(db: sqlite3.Connection, kind: str, run: int, step: int) -> list[Any]:
+def rechain_in(db: sqlite3.Connection, run_id: str, *, with_links: bool = True) -> None:
+    """Do the same within an open transaction."""
+    run, detail = db.execute("SELECT id, detail FROM run WHERE run_key = ?", (run_id,)).fetchone()
+    previous = first_hash(run_id)
+    blocks = db.execute("SELECT step, digests FROM block WHERE run = ? ORDER BY step", (run,))
+    for step, stored in blocks.fetchall():
+        digests = [stored[at : at + HASH_BYTES] for at in range(0, len(stored), HASH_BYTES)]
+        for place, kind in enumerate(ENTRIES):
+            if kind.name in KEPT[detail]:
+                rows = db.execute(_query_of_step(kind.name), (run, step)).fetchall()
+                digests[place] = digest(kind.name, len(rows), pack_records(kind, rows))
+        following = block_hash(previous, step, b"".join(digests))
+        db.execute(
+            "UPDATE block SET previous = ?, hash = ?, digests = ? WHERE run = ? AND step = ?",
+            (previous, following, b"".join(digests), run, step),
+        )
+        previous = following
+        db.execute(
+            "UPDATE summary SET head = ? WHERE run = ? AND horizon = ?",
+            (previous.hex(), run, step + 1),
+        )
+        db.execute(
+            "UPDATE experimentrun SET ledger_head = ? WHERE run = ? AND steps_done = ? AND ?",
+            (previous.hex(), run, step + 1, with_links),
+        )
+    db.execute("UPDATE run SET head = ? WHERE id = ?", (previous.hex(), run))
+
+
+@cache
+def _query_of_step(kind: str) -> str:
     names = ", ".join(column.name for column in list(ENTRY_TABLES[kind].columns)[1:])
     order = ", ".join(column.name for column in ENTRY_TABLES[kind].primary_key.columns)
-    rows = db.execute(
-        f"SELECT {names} FROM {kind} WHERE run = ? AND step = ? ORDER BY {order}", (run, step)
-    )
-    return rows.fetchall()
+    return f"SELECT {names} FROM {kind} WHERE run = ? AND step = ? ORDER BY {order}"
