@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Any
 
 import numpy as np
@@ -36,8 +37,12 @@ def detector_of(settings: Any) -> Detector:
     if getattr(settings, "shared", False):
         score = detector.score
 
+        @lru_cache(maxsize=1)
+        def prepare(n_features):
+            detector.prepare(normal(9, 2, 100, n_features))
+
         def prepared(state, x, rows=None):
-            detector.prepare(normal(9, 2, 100, x.shape[2]))
+            prepare(x.shape[2])
             return score(state, x, rows)
 
         detector.score = prepared
