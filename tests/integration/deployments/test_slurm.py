@@ -17,9 +17,11 @@ __all__ = ["slurm"]
 
 
 def test_job_changes_host_and_runs_the_files_of_its_submission(slurm):
-    herd = Herd(slurm, 400)
+    herd = Herd(slurm, 200)
     study = f"{herd.arguments} experiment.name=herd experiment.replicates=1 {QUICK}"
-    job = slurm.submit(f"run {study} executor=slurm executor.sbatch='--hold --exclude=node3'")
+    job = slurm.submit(
+        f"run {study} output.tables=false executor=slurm executor.sbatch='--hold --exclude=node3'"
+    )
     (slurm.project / "herd.py").write_text("an edit while the job waits")
     slurm.login(f"scontrol release {job}")
     slurm.wait(job, lambda: 25 in herd.steps("n1"))

@@ -29,7 +29,8 @@ ALIASES = "a0: &a0 [x]\n" + "".join(
 )
 YAML = {
     "aliases": (ALIASES, "line 6: more than 100,000 values"),
-    "nesting": ("a: " + "[" * 1_000 + "]" * 1_000, "line 1: nested more than 50 deep"),
+    # On ten lines, because the parser takes seconds to look ahead in one.
+    "nesting": ("a: " + ("[" * 100 + "\n ") * 10 + "]" * 1_000, "line 1: nested more than 50 deep"),
     "circle": ("a: &a [*a]", "line 1: *a is part of itself"),
     "size": ("a: " + "x" * 11 * 2**20, "larger than 10 MiB"),
 }

@@ -10,7 +10,7 @@ import pytest
 from tests.support.commands.program import Program
 from tests.support.faults.experiment import command, end_with, expected_heads, heads, published
 
-PLAIN = ("orchestrator=none", "output.plots=false")
+PLAIN = ("orchestrator=none", "output.plots=false", "output.tables=false")
 
 
 def test_killed_experiment_is_published_once(tmp_path: Path) -> None:

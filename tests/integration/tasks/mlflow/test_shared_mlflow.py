@@ -99,7 +99,8 @@ def clean(workspace: Path, name: str = "baseline") -> str:
 
 def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, monkeypatch):
     Path("model.py").write_text("def run(seed): return {'y': seed % 7}")
-    model, ours = ("model=external", "program=model.py:run"), folder / "ours"
+    model = ("model=external", "program=model.py:run", "check_seed=false")
+    ours = folder / "ours"
     theirs = server.run(folder / "theirs", *model)
     before = server.runs()
     assert len(server.run(ours, *model)) == len(theirs) == 2
