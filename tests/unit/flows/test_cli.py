@@ -98,7 +98,8 @@ def test_dry_run_shows_the_points_and_writes_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    done = call("run", "-m", "adversary=poisoner", "adversary.share=0.1,0.2,0.3", "--dry-run")
+    sweep = ("-m", "adversary=poisoner", "adversary.share=0.1,0.2,0.3")
+    done = call("run", *sweep, "simulation.steps=20", "--dry-run")
     assert done.code == 0
     assert "share-0.1, share-0.2, share-0.3" in done.out
     assert list(tmp_path.iterdir()) == []

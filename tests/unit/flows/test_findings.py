@@ -16,6 +16,7 @@ QUICK = (
     *("model=scripted", "simulation.steps=1", "executor=inline", "tracking=off"),
     *("output.plots=false", "monitoring.enabled=false"),
 )
+BARE = ("output.tables=false", "validation.mode=off")
 X = {"script.x": [0, 1, 2, 3, 4]}
 RANGE = "{script.x: {low: 0, high: 10}}"
 
@@ -38,6 +39,10 @@ def search(*overrides, metric="far:lower", name="s"):
     return optimise(*QUICK, *settings, *overrides, metric=metric, factors=X, trials=5)
 
 
+def bare_search(*overrides, **options):
+    return search(*BARE, *overrides, **options)
+
+
 def winner(found):
     return found.trials.query("is_best")["script.x"].item()
 
@@ -54,11 +59,11 @@ def scenarios(table="fit"):
 
 def test_search_with_other_weights_is_refused_or_searches_anew():
     first, second = "comparison.cost={near: 1, far: 0}", "comparison.cost={near: 0, far: 1}"
-    assert winner(search(first, metric="cost")) == 1
+    assert winner(bare_search(first, metric="cost")) == 1
     with pytest.raises(UserError, match=r"it had other comparison\.cost.*keep_old=true"):
-        search(second, metric="cost")
-    assert winner(search(second, "experiment.keep_old=true", metric="cost")) == 4
-    unnamed = [search(each, metric="cost", name="null").name for each in (first, second)]
+        bare_search(second, metric="cost")
+    assert winner(bare_search(second, "experiment.keep_old=true", metric="cost")) == 4
+    unnamed = [bare_search(each, metric="cost", name="null").name for each in (first, second)]
     assert [winner(load(name)) for name in unnamed] == [1, 4]
 
 
@@ -67,6 +72,7 @@ def test_search_with_another_fixed_setting_is_refused(start):
     def network(flows):
         return optimise(
             *QUICK[1:],
+            *BARE,
             *("experiment.name=s", "experiment.replicates=1", "optimise.confirm=0"),
             *(
                 f"optimise.start={start}",
@@ -84,7 +90,7 @@ def test_search_with_another_fixed_setting_is_refused(start):
 
 
 def test_search_with_more_steps_starts_over_and_keeps_the_old_one():
-    search()
+    bare_search()
     longer = call("resume", "s", "simulation.steps=2")
     assert longer.code == 0, longer.err
     (old,) = Path("workspace/experiments").glob("s-2*")
@@ -93,16 +99,16 @@ def test_search_with_more_steps_starts_over_and_keeps_the_old_one():
 
 def test_search_continues_when_the_default_of_a_factor_changes():
     start = "optimise.start=[{script.x: 2}]"
-    before = search(start, "script.x=1")
+    before = bare_search(start, "script.x=1")
     for default in 4, 7:
-        assert search(start, f"script.x={default}").trials.equals(before.trials)
+        assert bare_search(start, f"script.x={default}").trials.equals(before.trials)
 
 
 def test_generated_name_stays_with_a_search_that_is_extended():
-    first = search(name="null")
+    first = bare_search(name="null")
     assert call("resume", first.name, "experiment.replicates=2").code == 0
     assert load(first.name).config.experiment.replicates == 1
-    assert search(name="null").name == first.name
+    assert bare_search(name="null").name == first.name
 
 
 def test_plain_run_cannot_replace_a_search_with_the_same_runs():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ import pytest
 from scipy import stats
 from statsmodels.stats.multitest import multipletests
 
+from quorumlab.tasks.mlflow.database import TEMPLATE
 from tests.support.commands.inline import call
 
 N = 9
@@ -97,6 +99,8 @@ def test_runs_in_mlflow_are_compared(
 ) -> None:
     from mlflow import MlflowClient
 
+    if store.startswith("sqlite") and TEMPLATE.exists():  # migrations take seconds
+        shutil.copyfile(TEMPLATE, tmp_path / "mlflow.db")
     monkeypatch.setenv("MLFLOW_TRACKING_URI", store.format(tmp_path))
     monkeypatch.setenv("MLFLOW_ALLOW_FILE_STORE", "true")
     client = MlflowClient()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from functools import cache
 from html import unescape
 from pathlib import Path
 from typing import Any
@@ -90,6 +91,11 @@ def pictures_of(subject: ReportData) -> Gallery:
     return render(subject.findings.charts(make_steps))
 
 
+@cache
+def pictures_of_grid() -> Gallery:
+    return pictures_of(make_subject(GRID))
+
+
 @pytest.mark.parametrize(
     ("points", "names"),
     [
@@ -101,7 +107,8 @@ def test_each_kind_of_experiment_has_its_charts(
     tmp_path: Path, points: Mapping[str, Mapping[str, Any]], names: set[str]
 ) -> None:
     curves = {"curve_f1", "curve_true_confirmations", "curve_false_confirmations"}
-    found = [picture for part in pictures_of(make_subject(points)).values() for picture in part]
+    pictures = pictures_of_grid() if points is GRID else pictures_of(make_subject(points))
+    found = [picture for part in pictures.values() for picture in part]
     assert {picture.name for picture in found} == names | curves | (
         {"ranking"} if len(points) > 2 else set()
     )
@@ -115,7 +122,7 @@ def test_each_kind_of_experiment_has_its_charts(
 
 
 def test_charts_of_the_same_data_are_the_same_files() -> None:
-    first, second = (pictures_of(make_subject(GRID)) for _ in range(2))
+    first, second = pictures_of_grid(), pictures_of(make_subject(GRID))
     assert first == second
 
 
@@ -139,7 +146,7 @@ def test_one_replicate_has_charts_without_intervals() -> None:
 def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     subject = make_subject(GRID)
     page = tmp_path / "report.html"
-    write_report(subject, pictures_of(subject), page)
+    write_report(subject, pictures_of_grid(), page)
     text = page.read_text("utf-8")
     # By `make_records`, F1 is 0.9 at the baseline 0x, and 0.5 at 2x.
     sentence = re.search(r"2x is worse[^<]*", unescape(text))
