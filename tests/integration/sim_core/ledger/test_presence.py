@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ from sqlalchemy import Engine
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, is_simulating, present
+from tests.support.commands.warm import start_process
 from tests.support.services.postgres import Postgres
 
 AT_WORK = """
@@ -73,16 +75,20 @@ def test_locks_outlast_a_restart_of_postgresql(postgres: Postgres, caplog):
 
 
 def test_killed_process_is_not_at_work(engine: Engine, url: str, tmp_path: Path):
-    with subprocess.Popen(
+    process = start_process(
         [sys.executable, "-c", AT_WORK, str(tmp_path / "ledger.db"), url],
+        env=os.environ,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
-    ) as process:
+    )
+    try:
         assert process.stdout is not None
         assert process.stdout.readline() == "at work\n"
         assert is_at_work(engine, "experiment")
+    finally:
         process.kill()
+        process.communicate()
     while is_at_work(engine, "experiment"):  # a database notices it a moment later
         pass
 

@@ -70,6 +70,7 @@ def f(zone=None):
     return {"n": 3, "diary": [{"day": day, "guests": n} for day, n in zip(days, (0, None, 2))]}
 """
 STEPPED = ("--model", "farm.py:Farm", "check_seed=false")
+DATED = ("--model", "d.py:f", "check_seed=false")
 WEEKS = (
     *("simulation.steps=15", "parameters.period=7", "metrics.sales=higher", "output.tables=true"),
     "+points.daily=['parameters.by_day=[10,10,10,10,10,10,10]']",
@@ -168,7 +169,7 @@ def test_arrays_of_one_length_are_agents():
 
 
 def test_times_keep_their_zone():
-    ran("--model", "d.py:f", "parameters.zone=Europe/Berlin", name="berlin")
+    ran(*DATED, "parameters.zone=Europe/Berlin", name="berlin")
     days = quorumlab.load("berlin").table("diary")["day"]
     assert days[0] == pd.Timestamp("2024-01-01", tz="Europe/Berlin")
     assert set(days.dt.hour) == {0}
@@ -176,7 +177,7 @@ def test_times_keep_their_zone():
 
 
 def test_points_may_differ_in_their_zone():
-    ran("-m", "--model", "d.py:f", "parameters.zone=Europe/Berlin,Asia/Tokyo", name="zones")
+    ran("-m", *DATED, "parameters.zone=Europe/Berlin,Asia/Tokyo", name="zones")
     days = pd.to_datetime(quorumlab.load("zones").table("diary")["day"], utc=True)
     assert days[6] == pd.Timestamp("2024-01-01", tz="Asia/Tokyo")
 
@@ -201,6 +202,6 @@ def test_sound_runs_are_not_quarantined_for_the_types_of_a_table(rule, kwargs, s
         "validation.mode=strict",
         "experiment.name=checked",
     )
-    done = attempt("--model", "d.py:f", *checked)
+    done = attempt(*DATED, *checked)
     assert said in done.err if said else done.code == 0, done
     assert set(quorumlab.load("checked").runs["state"]) == {"finished"}

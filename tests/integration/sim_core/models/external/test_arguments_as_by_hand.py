@@ -74,4 +74,5 @@ def test_printed_wrapper_works(name, setting, by_hand):
     advice = r"save this as (\S+), and use --model (\S+)(.*)\n((?:\s*\n|    .*\n)+)"
     file, model, without, code = re.search(advice, done.out + done.err).groups()
     write({file: code})
-    assert ran("--model", model, *[setting] * (not without)).values("result") == [by_hand] * 2
+    found = ran("--model", model, *[setting] * (not without), "check_seed=false")
+    assert found.values("result") == [by_hand] * 2

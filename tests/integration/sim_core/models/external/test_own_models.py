@@ -22,6 +22,7 @@ from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 from tests.support.commands.program import POLL_SECONDS, Program
+from tests.support.commands.warm import start_process
 
 pytestmark = pytest.mark.cold_models
 
@@ -175,7 +176,7 @@ how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match(
 plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), "parameters.how=" + quoted(how)]))
 list(simulate(plan.runs[0].spec))
 """
-    engine = subprocess.Popen([sys.executable, "-c", code], cwd=tmp_path)
+    engine = start_process([sys.executable, "-c", code], cwd=tmp_path, env=os.environ)
     file = tmp_path / "pid"
     while not (file.exists() and file.read_text()):
         assert engine.poll() is None
