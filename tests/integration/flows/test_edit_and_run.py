@@ -181,6 +181,7 @@ def test_an_edit_does_not_turn_the_table_and_a_metric_keeps_its_direction():
         "parameters.doors=1,2,3,4,5",
         "comparison.metrics=[wait:higher]",
         "output.tables=true",
+        "isolation=none",
     )
     outputs = [sweep("1,2,3", *grid, "experiment.name=old").out]
     edit("delay = 0", "delay = 1000 * doors")

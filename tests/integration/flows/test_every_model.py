@@ -18,9 +18,10 @@ from quorumlab.tasks.mlflow.client import mlflow_client
 from tests.support.commands.inline import call
 
 FUNCTION = """
-import random
+import random, time
 
 def run(size=8, seed=None):
+    time.sleep(0.02)  # or profile starts py-spy six times to find enough samples
     return {"recall": random.Random(seed).random(), "level": [size] * 4}
 """
 MESA = """

@@ -118,7 +118,7 @@ def test_edits_give_new_results_and_a_restart_the_old_ones(tmp_path):
 )
 def test_an_interrupted_sweep_goes_on_from_its_checkpoint(tmp_path, executor):
     sign, interrupted = tmp_path / "stuck", []
-    call = f"sweep('checkpoint.every=5', 'executor={executor}');"
+    call = f"sweep('checkpoint.every=5', 'output.tables=false', 'executor={executor}');"
 
     def interrupt(content):
         if sign.is_symlink() and 'value="0.125"' in str(content) and not interrupted:
