@@ -6,6 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
+from itertools import compress
 from typing import Any
 
 from sqlalchemy import (
@@ -14,6 +15,7 @@ from sqlalchemy import (
     Select,
     Table,
     Text,
+    bindparam,
     case,
     cast,
     exists,
@@ -166,30 +168,7 @@ class ExperimentTables(Database):
         Raises:
             LedgerFailed: a row is damaged.
         """
-        own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
-        results = SUMMARIES.alias().c
-        first = select(results.timed_by).where(results.run == RUNS.c.id).order_by(results.horizon)
-        statement = (
-            select(
-                *(own.get(column.name, column).label(column.name) for column in RUNS.c),
-                LINKS.point,
-                LINKS.horizon,
-                LINKS.steps_done,
-                LINKS.ledger_head,
-                LINKS.mlflow_run_id,
-                LINKS.published,
-                SUMMARIES.c.metrics.label("summary"),
-                SUMMARIES.c.head.label("summary_head"),
-                SUMMARIES.c.validated,
-                SUMMARIES.c.details,
-                func.coalesce(SUMMARIES.c.timed_steps, LINKS.steps_done).label("timed_steps"),
-                SUMMARIES.c.timed_by,
-                first.limit(1).scalar_subquery().label("first_timed_by"),
-            )
-            .select_from(LINKED_RUNS)
-            .where(LINKS.experiment == name)
-            .order_by(LINKS.point, LINKS.replicate)
-        )
+        statement = _runs_query()
         if begun_only:
             statement = statement.where((LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0))
         if replicates is not None:
@@ -201,7 +180,7 @@ class ExperimentTables(Database):
                 LINKS.run.in_(select(attempts.id).where(attempts.run_key.in_(keys)))
             )
         with self.reading() as connection:
-            found = connection.execute(statement)
+            found = connection.execute(statement, {"name": name})
             names, rows = list(found.keys()), found.all()
         runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
         for run in runs:  # the replicates of a point have the same text
@@ -227,9 +206,8 @@ class ExperimentTables(Database):
         for run, n_steps in steps.items():
             by_steps[n_steps].append(run)
         with self.reading() as connection:
-            for table in row_tables():
-                if connection.scalar(select(table.c.run).limit(1)) is None:
-                    continue  # most tables are the network's
+            is_filled = connection.execute(_filled_query()).one()  # most tables are the network's
+            for table in compress(row_tables(), is_filled):
                 for n_steps, runs in by_steps.items():
                     for part in in_parts(runs):
                         wanted = _counting(table, n_steps).where(among(table.c.run, part))
@@ -286,6 +264,41 @@ class ExperimentTables(Database):
 
         if marked or lifted:
             self.write(write)
+
+
+@cache
+def _runs_query() -> Select[Any]:
+    """Return the query for the runs of the experiment `name`. It takes longer to build than to run."""
+    own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
+    results = SUMMARIES.alias().c
+    first = select(results.timed_by).where(results.run == RUNS.c.id).order_by(results.horizon)
+    return (
+        select(
+            *(own.get(column.name, column).label(column.name) for column in RUNS.c),
+            LINKS.point,
+            LINKS.horizon,
+            LINKS.steps_done,
+            LINKS.ledger_head,
+            LINKS.mlflow_run_id,
+            LINKS.published,
+            SUMMARIES.c.metrics.label("summary"),
+            SUMMARIES.c.head.label("summary_head"),
+            SUMMARIES.c.validated,
+            SUMMARIES.c.details,
+            func.coalesce(SUMMARIES.c.timed_steps, LINKS.steps_done).label("timed_steps"),
+            SUMMARIES.c.timed_by,
+            first.limit(1).scalar_subquery().label("first_timed_by"),
+        )
+        .select_from(LINKED_RUNS)
+        .where(LINKS.experiment == bindparam("name"))
+        .order_by(LINKS.point, LINKS.replicate)
+    )
+
+
+@cache
+def _filled_query() -> Select[Any]:
+    """Return the query whether each of `row_tables` has a row."""
+    return select(*(select(table.c.run).exists() for table in row_tables()))
 
 
 def _counting(table: Table, n_steps: int) -> Select[tuple[int, int]]:

@@ -115,8 +115,8 @@ class Database:
             LedgerFailed: the database does not answer, or a query takes too long.
         """
         try:
-            with explained(), self.engine.execution_options(readonly=True).connect() as connection:
-                yield connection
+            with explained(), self.engine.connect() as connection:
+                yield connection.execution_options(readonly=True)
         finally:
             if self._is_disposed:
                 self.engine.dispose()
