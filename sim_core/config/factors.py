@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Annotated, Any, Literal
 
 from pydantic import (
@@ -280,8 +281,14 @@ def values_at(factor: Factor, units: Sequence[float]) -> list[Any]:
     if factor.integer and factor.distribution == "uniform":  # rounding would halve both ends
         low, high = math.ceil(factor.low or 0), math.floor(factor.high or 0)
         return [min(low + int(unit * (high + 1 - low)), max(low, high)) for unit in units]
-    values = factor.in_scipy().ppf([min(max(unit, 1e-15), 1 - 1e-15) for unit in units]).tolist()
+    values = _in_scipy(factor).ppf([min(max(unit, 1e-15), 1 - 1e-15) for unit in units]).tolist()
     return list(map(factor.rounded, values))
+
+
+@lru_cache(maxsize=256)
+def _in_scipy(distribution: Distribution) -> Any:
+    """SciPy takes longer to make a distribution than to find a thousand of its quantiles."""
+    return distribution.in_scipy()
 
 
 def _in_range(factor: Range, unit: float) -> float:
