@@ -82,7 +82,9 @@ def bands_of(
         values = np.array(list(runs.values()))
         percentiles[label] = np.full((len(LEVELS), values.shape[1]), np.nan)
         has_any = ~np.isnan(values).all(axis=0)
-        percentiles[label][:, has_any] = np.nanpercentile(values[:, has_any], LEVELS, axis=0)
+        filled = values[:, has_any]
+        found = np.nanpercentile(filled, LEVELS, axis=0)
+        percentiles[label][:, has_any] = found
         own = independent[label] if label != baseline else {}
         pairs = [own[key] - base[key] for key in own if key in base]
         if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):

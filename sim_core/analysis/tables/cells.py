@@ -63,7 +63,8 @@ class Cells:
 
     def row(self, number: int) -> dict[str, str]:
         """Return the cells of a row by their columns."""
-        return dict(zip(self.names, self.frame.loc[[number]].iloc[0], strict=True))
+        cells = self.frame.loc[[number]].iloc[0]
+        return dict(zip(self.names, cells, strict=True))
 
     def without_remarks(self, numbers: Sequence[int]) -> Cells:
         """Return the table without some rows, and with a note on them.

@@ -202,7 +202,8 @@ class _Surface:
         """Return what speaks against the effect, and against the two points that show it best."""
         column, means = self._column, self._means.values
         line = lines[np.ptp(means[lines], axis=1).argmax()] if len(lines) else np.arange(len(means))
-        pair = [self._labels[line[k]] for k in sorted((means[line].argmin(), means[line].argmax()))]
+        lowest, highest = int(means[line].argmin()), int(means[line].argmax())
+        pair = [self._labels[line[k]] for k in sorted((lowest, highest))]
         found = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
         if effect.p is not None and not column.is_binary and self._tails_cross(lines):
             is_paired = len({tuple(column.points[label]) for label in self._labels}) == 1
