@@ -9,3 +9,8 @@ from tests.support.commands.warm_models import warm_models
 def _start_of_models(request):
     with nullcontext() if request.node.get_closest_marker("cold_models") else warm_models():
         yield
+
+
+def pytest_collection_modifyitems(items):
+    """End with a folder of short files, so that all workers finish together."""
+    items.sort(key=lambda item: "integration/sim_core/models/external/" in item.nodeid)

@@ -6,11 +6,15 @@ run without these caches.
 
 import copy
 import importlib.metadata
+import os
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
+from contextlib import suppress
 from functools import cache, lru_cache
+from pathlib import Path
 
 import importlib_metadata
+import psutil
 import threadpoolctl
 import typer
 import yaml
@@ -25,6 +29,9 @@ from omegaconf import OmegaConf, base
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
 from sqlalchemy.util import LRUCache
+
+KERNEL_THREAD = 0x200000
+"""PF_KTHREAD, among the flags of a process in /proc/PID/stat."""
 
 
 @cache
@@ -43,6 +50,8 @@ def install_caches():
     for module in (importlib.metadata, importlib_metadata):  # the backport takes over once imported
         _remember_package_metadata(module.Distribution)
     _remember_interpolations()
+    if sys.platform == "linux":
+        _remember_lasting_parents()
 
 
 def _share_compiled_sql():
@@ -193,3 +202,26 @@ def _remember_package_metadata(kind):
 def _remember_interpolations():
     """OmegaConf parses a text such as `${a.b}` each time that it is read."""
     base.parse = lru_cache(maxsize=1_000)(base.parse)
+
+
+def _remember_lasting_parents():
+    """To list children, psutil reads every process's parent. Most are threads of the kernel."""
+    lasting = {}
+
+    def parent_of(process):
+        if (key := (process.name, process.inode())) in lasting:  # a reused id has another inode
+            return lasting[key]
+        fields = Path(process, "stat").read_bytes().rpartition(b")")[2].split()
+        if int(fields[6]) & KERNEL_THREAD:
+            lasting[key] = int(fields[1])
+        return int(fields[1])
+
+    def parents():
+        found = {}
+        for process in list(os.scandir("/proc")):
+            if process.name.isdecimal():
+                with suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                    found[int(process.name)] = parent_of(process)
+        return found
+
+    psutil._ppid_map = parents

@@ -35,6 +35,7 @@ def preload():
         import_module(name)
     runpy.run_path(str(Path(__file__).with_name("library_caches.py")))["install_caches"]()
     sys.modules["quorumlab.flows.config.compose"].compose_experiment([])
+    import_module("quorumlab.sim_core.models.network.identity").model_version()
     return after_fork
 
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import shutil
+from functools import cache
 
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core import hashing
 from quorumlab.sim_core.models.network import identity
 from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
 from quorumlab.sim_core.runs.plan import run_key
@@ -18,6 +20,7 @@ RELEASED_KEY = "607c77b28cc59b22c5551a5755d6f0e1dcce0f8814a88d5f808706366b9bbb59
 
 @pytest.fixture
 def key(monkeypatch):
+    monkeypatch.setattr(hashing, "meaning", cache(hashing.meaning))  # most files stay the same
     monkeypatch.setattr(identity.np, "__version__", "2.4.6")
     monkeypatch.setattr(identity.numba, "__version__", "0.68.1")
     config, _ = compose_experiment(["simulation.nodes=8", "simulation.flows_per_node=20"])
