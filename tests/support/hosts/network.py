@@ -136,7 +136,10 @@ class Hosts:
         return output
 
     def processes_of_the_user(self, host):
-        return self.run(host, f"pgrep --list-full --uid {USER} --runstates D,R,S,T || true", user=0)
+        """Return them once the private copies are removed, which begins a second after a run."""
+        listing = f"pgrep --list-full --uid {USER} --runstates D,R,S,T || true"
+        wait_until(lambda: "rm -rf" not in self.run(host, listing, user=0))
+        return self.run(host, listing, user=0)
 
     def cut_link(self, host):
         """Packets vanish, and neither side is told."""
