@@ -5,16 +5,49 @@ python -m quorumlab.flows.services.server_process [OPTIONS]
 
 from __future__ import annotations
 
+import sqlite3
 import sys
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
+from typing import Any, Self
 
 from prefect.cli import app
 from prefect.server.database.configurations import AioSqliteConfiguration
 from prefect.server.database.dependencies import set_database_config
 from prefect.settings import PREFECT_API_DATABASE_CONNECTION_URL
-from sqlalchemy import make_url, text
-from sqlalchemy.ext.asyncio import AsyncSession, AsyncSessionTransaction
+from sqlalchemy import event, make_url, text
+from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, AsyncSessionTransaction
+
+
+class _Cursor(sqlite3.Cursor):
+    """Closes when its statement fails, since SQLAlchemy then leaves it to the garbage collector.
+
+    In Python 3.11, freeing such a cursor waits for its connection. If that is waiting for the write
+    lock, the event loop stands still for a minute, and so does the request that has the lock.
+    """
+
+    def execute(self, *arguments: Any) -> Self:
+        try:
+            return super().execute(*arguments)
+        except Exception:
+            self.close()
+            raise
+
+    def executemany(self, *arguments: Any) -> Self:
+        try:
+            return super().executemany(*arguments)
+        except Exception:
+            self.close()
+            raise
+
+
+class _Connection(sqlite3.Connection):
+    def cursor(self, factory: Any = _Cursor) -> Any:
+        return super().cursor(factory)
+
+
+def _choose_connection(cparams: dict[str, Any], **_: object) -> None:
+    cparams["factory"] = _Connection
 
 
 class WaitingSqlite(AioSqliteConfiguration):
@@ -22,6 +55,13 @@ class WaitingSqlite(AioSqliteConfiguration):
 
     SQLite does not let a transaction wait for that lock once it has read, and Prefect answers 503.
     """
+
+    async def engine(self) -> AsyncEngine:
+        """Return Prefect's engine, with our cursors."""
+        engine = await super().engine()
+        if not event.contains(engine.sync_engine, "do_connect", _choose_connection):
+            event.listen(engine.sync_engine, "do_connect", _choose_connection, named=True)
+        return engine
 
     @asynccontextmanager
     async def begin_transaction(
