@@ -150,8 +150,9 @@ def correct_inherited_settings() -> None:
         os.environ |= {"no_proxy": direct, "NO_PROXY": direct}
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         scheme, _, place = os.environ[name].partition("://")
-        is_usable = scheme != "socks" and any(map(find_spec, ("socksio", "socks")))
-        if place and scheme.startswith("socks") and not is_usable:
+        if not (place and scheme.startswith("socks")):
+            continue
+        if scheme == "socks" or not any(map(find_spec, ("socksio", "socks"))):
             os.environ[name] = f"http://{place}"  # most such proxies speak HTTP as well
     for name in ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"):
         if not os.access(os.environ.get(name, "/"), os.R_OK):

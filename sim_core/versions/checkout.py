@@ -261,13 +261,13 @@ class Checkout:
             if not (is_file and path in self._from_import):
                 remove(path)
             if path.name in self._entries[path.parent]:
-                self._place(path)
+                self._place(path.parent, path.name)
         self._note(str(path.parent), path.name, path)
 
     def _place_entries(self, folder: Path) -> None:
         self._stamps[str(folder)] = {}
         for name in self._entries[folder]:
-            self._place(folder / name)
+            self._place(folder, name)
         self._finish_folder(folder)
 
     def _finish_folder(self, folder: Path) -> None:
@@ -276,19 +276,20 @@ class Checkout:
         os.utime(folder, ns=(LONG_AGO_NS, LONG_AGO_NS))
         self._note(str(folder), "", folder)
 
-    def _place(self, path: Path) -> None:
+    def _place(self, folder: Path, name: str) -> None:
         """Create an entry with all that is below it. One that the project has lost is left out."""
-        entry, original = self._entries[path.parent][path.name], self.original(path)
+        entry = self._entries[folder][name]
+        path = f"{folder}/{name}"  # text is faster, and there may be thousands of neighbours
         if entry.kind == Kind.FOLDER:
-            path.mkdir()
-            self._place_entries(path)
+            os.mkdir(path)
+            self._place_entries(folder / name)
         elif entry.kind == Kind.FILE:
-            self._place_file(path, entry.mode)
+            self._place_file(folder / name, entry.mode)
         elif entry.kind == Kind.LINK:
-            path.symlink_to(self._target_in_copy(original.parent, entry.target))
-        elif os.path.lexists(original):
-            path.symlink_to(original)
-        self._note(str(path.parent), path.name, path)
+            os.symlink(self._target_in_copy(self.original(folder), entry.target), path)
+        elif os.path.lexists(original := path.removeprefix(str(self.top))):
+            os.symlink(original, path)
+        self._note(str(folder), name, path)
         self._are_stamps_saved = False
 
     def _target_in_copy(self, folder: Path, target: str) -> str:
@@ -327,7 +328,7 @@ class Checkout:
         path.chmod(mode)
         os.utime(path, ns=(LONG_AGO_NS, min(modified_ns, time.time_ns() - CLOCK_TICK_NS)))
 
-    def _note(self, folder: str, name: str, path: Path) -> None:
+    def _note(self, folder: str, name: str, path: str | Path) -> None:
         self._watched = None
         if (stamp := stamp_of(path)) is None:
             self._stamps[folder].pop(name, None)

@@ -41,16 +41,16 @@ def remove_abandoned() -> None:
             remove(folder)
 
 
-def remove(path: Path) -> None:
+def remove(path: str | Path) -> None:
     """Remove a file, a link or a folder of a copy, whatever its mode. No link is followed."""
     with suppress(FileNotFoundError):  # two processes may remove an abandoned copy at once
-        if not stat.S_ISDIR(path.lstat().st_mode):
-            path.unlink()
+        if not stat.S_ISDIR(os.lstat(path).st_mode):
+            os.unlink(path)
             return
-        path.chmod(0o700)
-        for inner in list(path.iterdir()):
-            remove(inner)
-        path.rmdir()
+        os.chmod(path, 0o700)
+        for name in os.listdir(path):
+            remove(f"{path}/{name}")
+        os.rmdir(path)
 
 
 @contextmanager

@@ -40,9 +40,7 @@ class Total:
         self.error = self.error or error_of(outcome)
         if "element_count" in result:
             self._counts.update({key: int(result.get(key) or 0) for key in COUNTS})
-            # PostgreSQL's sums are decimals. To convert one, the library inspects the whole stack.
-            examples = result.get("partial_unexpected_list", [])
-            self._examples += [float(v) if isinstance(v, Decimal) else v for v in examples]
+            self._examples += _with_floats(result.get("partial_unexpected_list", []))
             del self._examples[MAX_EXAMPLES:]
 
     def result(self) -> dict[str, Any]:
@@ -54,6 +52,15 @@ class Total:
             found["unexpected_percent_total"] = 100 * n_unexpected / n
             found["partial_unexpected_list"] = self._examples
         return found
+
+
+def _with_floats(value: Any) -> Any:
+    """PostgreSQL's sums are decimals. To convert one, the library inspects the whole stack."""
+    if isinstance(value, list | tuple):
+        return [_with_floats(part) for part in value]
+    if isinstance(value, dict):
+        return {key: _with_floats(part) for key, part in value.items()}
+    return float(value) if isinstance(value, Decimal) else value
 
 
 class Judged(NamedTuple):
