@@ -20,7 +20,6 @@ from threadpoolctl import threadpool_limits
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
@@ -94,8 +93,10 @@ def make_config() -> Callable[..., NetworkConfig]:
 
 
 @pytest.fixture(scope="session")
-def make_model(make_config: Callable[..., NetworkConfig]) -> Callable[..., NetworkModel]:
+def make_model(make_config: Callable[..., NetworkConfig]) -> Callable[..., Any]:
     """Return a factory for small models."""
+    # Mesa takes seconds to import, and all workers wait until xdist has read this file.
+    from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 
     def make(*, seed: int = 1, replicate: int = 0, **groups: Any) -> NetworkModel:
         return NetworkModel(make_config(**groups), seed=seed, replicates=[replicate])

@@ -1,7 +1,7 @@
 """Let libraries remember what every command of a long-lived process would work out again.
 
-Nothing of quorumlab is cached, and no entry depends on a workspace. Programs in a new interpreter
-run without these caches.
+No function of quorumlab is cached, and no entry depends on a workspace. The package's own `conf/` must
+not change meanwhile. Programs in a new interpreter run without these caches.
 """
 
 import copy
@@ -10,25 +10,29 @@ import os
 import pickle  # noqa: TID251 - the quickest deep copy, within one process
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache, lru_cache
-from pathlib import Path
+from io import FileIO
 
 import importlib_metadata
 import psutil
 import threadpoolctl
 import typer
 import yaml
-from hydra._internal import defaults_list
+from hydra._internal import config_loader_impl, defaults_list
 from hydra._internal.config_loader_impl import ConfigLoaderImpl
 from hydra._internal.config_repository import ConfigRepository
 from hydra._internal.sources_registry import SourcesRegistry
 from hydra.core.config_store import ConfigStore
+from hydra.core.override_parser import overrides_parser
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.plugins import Plugins
 from omegaconf import OmegaConf, base
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import Engine
 from sqlalchemy.util import LRUCache
+
+from quorumlab.flows.config.search_path import CONF
 
 KERNEL_THREAD = 0x200000
 """PF_KTHREAD, among the flags of a process in /proc/PID/stat."""
@@ -44,6 +48,7 @@ def install_caches():
     _remember_yaml_sections()
     _remember_stored_schemas()
     _remember_merged_files()
+    _remember_defaults_lists()
     _remember_choices()
     _remember_hydras_own_files()
     _remember_thread_pools()
@@ -73,6 +78,7 @@ def _remember_overrides():
         return pickle.loads(parsed[text, rule])
 
     OverridesParser.parse_rule = parse_once
+    overrides_parser.create_functions = cache(overrides_parser.create_functions)
 
 
 def _remember_yaml_files():
@@ -126,16 +132,38 @@ def _remember_merged_files():
     """The key is the place and content of each file. Hydra applies the overrides afterwards."""
     merged, merge = {}, ConfigLoaderImpl._compose_config_from_defaults_list
 
+    def content_of(default, repo):
+        if not hasattr(default, "content"):  # an entry of a remembered list has it
+            default.content = repr(repo.load_config(default.config_path).config)
+        return default.content
+
     def merge_once(self, defaults, repo):
-        key = tuple(
-            (each.config_path, each.package, repr(repo.load_config(each.config_path).config))
-            for each in defaults
-        )
+        key = tuple((each.config_path, each.package, content_of(each, repo)) for each in defaults)
         if key not in merged:
             merged[key] = pickle.dumps(merge(self, defaults, repo))
         return pickle.loads(merged[key])
 
     ConfigLoaderImpl._compose_config_from_defaults_list = merge_once
+
+
+def _remember_defaults_lists():
+    """Without a user's folder, the same choices lead to the same files until a plug-in is stored."""
+    lists, create, store = {}, defaults_list.create_defaults_list, ConfigStore.store
+
+    def create_once(repo, overrides_list, **options):
+        if [source.path for source in repo.get_sources()] != ["hydra.conf", str(CONF), ""]:
+            return create(repo, overrides_list=overrides_list, **options)
+        values = defaults_list.Overrides(repo, overrides_list).config_overrides
+        choices = [each.input_line for each in overrides_list if each not in values]
+        if (key := repr((choices, options))) not in lists:
+            lists[key] = create(repo, overrides_list=overrides_list, **options)
+        return replace(lists[key], config_overrides=values)
+
+    def forget_and_store(*arguments, **options):
+        lists.clear()
+        store(*arguments, **options)
+
+    config_loader_impl.create_defaults_list, ConfigStore.store = create_once, forget_and_store
 
 
 def _remember_choices():
@@ -211,7 +239,8 @@ def _remember_lasting_parents():
     def parent_of(process):
         if (key := (process.name, process.inode())) in lasting:  # a reused id has another inode
             return lasting[key]
-        fields = Path(process, "stat").read_bytes().rpartition(b")")[2].split()
+        with FileIO(f"{process.path}/stat") as file:
+            fields = file.read(200).rpartition(b")")[2].split(maxsplit=7)
         if int(fields[6]) & KERNEL_THREAD:
             lasting[key] = int(fields[1])
         return int(fields[1])

@@ -19,7 +19,7 @@ from quorumlab.sim_core.models.external import process
 from tests.support.commands import warm
 
 PRELOAD = f"""
-import sys
+import ctypes, sys
 sys.modules["quorumlab_worker"] = type(sys)("quorumlab_worker")
 sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
 import quorumlab_worker.server
