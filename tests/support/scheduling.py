@@ -11,11 +11,17 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 ROOT = Path(__file__).parents[2]
-NEEDS_A_SERVER = re.compile(r"prefect_(api|here)|\bProgram\b|\(\s*program[,)]|(run|start)_process")
+NEEDS_A_SERVER = re.compile(
+    r"prefect_(api|here)|\bProgram\b|\(\s*program[,)]|(run|start)_process|die_at"
+)
+STORY = "tests/integration/end_to_end/story/"
+"""Its files share the services of one `quorumlab up`."""
 
 
 @cache
 def _group_of(file):
+    if file.startswith(STORY):
+        return STORY
     return "servers" if NEEDS_A_SERVER.search((ROOT / file).read_text()) else file
 
 

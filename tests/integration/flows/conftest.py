@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 
-import psutil
 import pytest
 
 from tests.support.commands.inline import own_environment
 from tests.support.commands.program import Program
 from tests.support.services.ports import free_port
-from tests.support.services.workspace_services import Services
+from tests.support.services.workspace_services import Services, processes_of
 
 
 @pytest.fixture(autouse=True)
@@ -56,13 +54,3 @@ def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
     program.stop_all()
     assert down.returncode == 0, down.stderr
     assert left == []
-
-
-def processes_of(program: Program) -> list[str]:
-    """Return the command lines of all processes that were started for a program's workspace."""
-    found = []
-    for process in psutil.process_iter():
-        with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
-            if process.environ().get("PREFECT_HOME") == str(program.folder / "prefect_home"):
-                found.append(" ".join(process.cmdline()))
-    return found

@@ -1,5 +1,6 @@
 """Workspaces that use one Prefect server leave each other's flow runs and deployments alone."""
 
+import sys
 from datetime import UTC, datetime, timedelta
 from unittest.mock import patch
 
@@ -12,6 +13,7 @@ from prefect.states import Late, Running
 from rich.console import Console
 from typer import BadParameter
 
+from quorumlab.dashboard.components import links
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.prefect_flow import call_flow, experiment
@@ -22,6 +24,8 @@ from quorumlab.flows.services.processes import PREFECT, Service, start_time, wri
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.workspace import Workspace
 from tests.support.commands.inline import QUICK
+from tests.support.commands.program import call_prefect
+from tests.support.commands.warm import run_process
 
 SMALL = ("experiment.name=shared", "experiment.replicates=1", "simulation={nodes: 6, steps: 4}")
 
@@ -74,7 +78,7 @@ def test_deployments_of_another_folder_are_replaced_only_on_request(client, tmp_
     client.create_work_pool(WorkPoolCreate(name=register.POOL, type="process"), overwrite=True)
     (tmp_path / "other").mkdir()
     monkeypatch.chdir(tmp_path)
-    with patch.object(register, "_prefect") as command:  # `test_up.py` runs the real ones
+    with patch.object(register, "_prefect") as command:  # the next test runs the real ones
         register.register()
         register.register()
         monkeypatch.chdir(tmp_path / "other")
@@ -85,6 +89,36 @@ def test_deployments_of_another_folder_are_replaced_only_on_request(client, tmp_
         register.register(replace=True)
         register.register()
     client.delete_work_pool(register.POOL)
+
+
+def test_without_a_project_the_form_of_sweeps_is_linked_and_checks_its_values(
+    client, prefect_api, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    code = f"from {register.__name__} import register; register(replace=True, shared_ray=True)"
+    try:
+        done = run_process([sys.executable, "-c", code])
+        assert done.returncode == 0, done.stdout + done.stderr
+        form = client.read_deployment_by_name("sweep/sweep")
+        assert form.global_concurrency_limit.limit == 4
+        process = psutil.Process()
+        own = Service(PREFECT, process.pid, start_time(process), prefect_api, "", "")
+        write_services(Workspace(tmp_path), [own])
+        assert links(tmp_path)[0].endswith(f"/deployments/deployment/{form.id}/run")
+        for named, parameters in {
+            "maximum of 1": {"adversary_shares": [2]},
+            "dictator": {"consensus_rules": ["dictator"]},
+            "integer": {"nodes": ["many"]},
+        }.items():
+            url = f"{prefect_api}/deployments/{form.id}/create_flow_run"
+            answer = call_prefect(url, json={"parameters": parameters})
+            assert answer.status_code == 409
+            assert named in answer.text
+    finally:
+        for deployment in client.read_deployments():
+            if deployment.work_pool_name == register.POOL:
+                client.delete_deployment(deployment.id)
+        client.delete_work_pool(register.POOL)
 
 
 def test_scheduled_runs_that_no_worker_could_start_in_time_are_skipped(client):

@@ -1,118 +1,44 @@
-"""`quorumlab up`: real servers and forms for one workspace, safe from others, started again when they die.
-
-The tests are in one module, because starting the services takes longer than they do.
-"""
+"""`quorumlab up` without a project, and services that die. `story/test_up.py` has the rest."""
 
 from __future__ import annotations
 
+import json
 import os
 import signal
-import sqlite3
 import subprocess
-from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing
-from pathlib import Path
-from typing import Any
 
 import httpx
-import psutil
 import pytest
 
-from quorumlab.dashboard.components import links
-from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.services import processes
-from tests.support.commands.inline import call, own_environment
-from tests.support.commands.program import PATIENCE_SECONDS, call_prefect
-from tests.support.services.timed_project import TimedProject, files_with
-from tests.support.services.workspace_services import LATER, Services
+from tests.support.commands.program import PATIENCE_SECONDS, Program
+from tests.support.services.ports import free_port
+from tests.support.services.workspace_services import Services, processes_of
 
 NAMES = {"Prefect", "MLflow", "worker", "dashboard", "Ray"}
 
 
-@pytest.mark.parametrize("name", sorted(NAMES))
-def test_service_listens_on_the_loopback_alone(services: Services, name: str) -> None:
-    connections = [c for p in services.processes(name) for c in p.net_connections(kind="tcp")]
-    listening = {
-        c.laddr.ip.removeprefix("::ffff:") for c in connections if c.status == psutil.CONN_LISTEN
-    }
-    assert listening == {"127.0.0.1"}
+def test_up_creates_a_workspace_and_leaves_no_service_if_it_is_interrupted(tmp_path):
+    program = Program(tmp_path)
+    names = ("prefect", "mlflow", "dashboard", "ray")
+    up = program.start("up", *(f"--{name}-port={free_port()}" for name in names))
+    record = program.workspace / "services.json"
+    try:
+        program.wait_for(up, lambda: record.exists() and '"MLflow"' in record.read_text())
+        assert len(processes_of(program)) >= len(names)
+        assert (program.workspace / "prefect.password").stat().st_mode & 0o777 == 0o600
+        up.send_signal(signal.SIGINT)
+        up.communicate(timeout=PATIENCE_SECONDS)
+        assert (up.returncode, processes_of(program)) == (130, [])
+    finally:
+        program.stop_all()
 
 
-def test_prefect_asks_for_a_password_that_its_owner_alone_can_read(services: Services) -> None:
-    workspace, api = services.program.workspace, services.entries["Prefect"]["address"]
-    assert (workspace / "prefect.password").stat().st_mode & 0o777 == 0o600
-    assert httpx.get(f"{api}/admin/version").status_code == httpx.codes.UNAUTHORIZED
-    for log in workspace.glob("logs/*"):
-        assert services.password[1] not in log.read_text(), log
+def test_dashboard_is_healthy_before_the_first_experiment(tmp_path, monkeypatch):
+    from quorumlab.dashboard.app import health
 
-
-def test_prefect_refuses_foreign_pages(services: Services) -> None:
-    url = f"{services.entries['Prefect']['address']}/flow_runs/filter"
-    refused = httpx.post(url, json={}, auth=services.password)
-    assert refused.status_code == httpx.codes.FORBIDDEN
-    foreign = {"Origin": "http://evil.example", "Access-Control-Request-Method": "POST"}
-    answer = httpx.options(url, headers=foreign, auth=services.password)
-    assert "http://evil.example" not in answer.headers.get("Access-Control-Allow-Origin", "")
-
-
-def test_form_waits_for_another_writer(services: Services) -> None:
-    number = services.ask("GET", "deployments/name/sweep/sweep").json()["id"]
-    url = f"{services.entries['Prefect']['address']}/deployments/{number}/create_flow_run"
-    request = {"auth": services.password, "headers": services.token(), "json": {"state": LATER}}
-    writer = sqlite3.connect(services.program.workspace / "prefect.db", timeout=PATIENCE_SECONDS)
-    call_prefect(url, **request).raise_for_status()  # the first one is slow to reach the database
-    with ThreadPoolExecutor() as pool, closing(writer):
-        writer.execute("BEGIN IMMEDIATE")
-        answer = pool.submit(call_prefect, url, **request)
-        wait([answer], timeout=1)
-    assert answer.result().status_code == httpx.codes.CREATED
-
-
-def test_request_that_opens_two_sessions_does_not_wait_for_itself(services: Services) -> None:
-    queues = "work_pools/quorumlab/queues"
-    services.ask("POST", queues, {"name": "paused"}).raise_for_status()
-    answer = services.ask("PATCH", f"{queues}/paused", {"is_paused": True})
-    assert answer.status_code == httpx.codes.NO_CONTENT
-
-
-def test_dashboard_listens_on_the_loopback_and_lets_no_foreign_page_in(services: Services) -> None:
-    address = services.entries["dashboard"]["address"]
-    upgrade = {
-        "Connection": "Upgrade",
-        "Upgrade": "websocket",
-        "Sec-WebSocket-Version": "13",
-        "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
-    }
-    codes = []
-    foreign = {"Origin": "http://evil.example"}
-    for own in ({"Origin": address}, foreign, foreign | {"Host": "evil.example"}):
-        headers = upgrade | own
-        with httpx.stream("GET", f"{address}/_stcore/stream", headers=headers) as reply:
-            codes.append(reply.status_code)
-    assert codes == [httpx.codes.SWITCHING_PROTOCOLS, *[httpx.codes.FORBIDDEN] * 2]
-
-
-def test_another_project_cannot_take_over_a_running_worker(services, tmp_path, monkeypatch):
-    before = services.ask("GET", "work_pools/quorumlab").json()["description"], services.entries
-    monkeypatch.chdir(tmp_path)
-    with own_environment():
-        done = call("up", "--workspace", str(services.program.workspace))
-    assert done.code == 2
-    assert f"run the project in {services.program.folder}" in done.err
-    assert (
-        services.ask("GET", "work_pools/quorumlab").json()["description"],
-        services.entries,
-    ) == before
-
-
-def test_dashboard_answers_health_and_links_to_the_form(services: Services) -> None:
-    address = services.entries["dashboard"]["address"]
-    health = httpx.get(f"{address}/health")
-    assert health.json() == {"ok": True, "components": {"ledger": "ok"}}
-    assert httpx.get(f"{address}/ready").json() == {"ready": True}
-    form, _ = links(services.program.workspace)
-    number = services.ask("GET", "deployments/name/sweep/sweep").json()["id"]
-    assert str(form).endswith(f"/deployments/deployment/{number}/run")
+    monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path))
+    assert json.loads(health(None).body) == {"ok": True, "components": {"ledger": "ok"}}
 
 
 @pytest.mark.nightly
@@ -133,59 +59,6 @@ def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     }
     runs = httpx.post(f"{mlflow}/runs/search", json=wanted).json()["runs"]
     assert len(runs) == 1 + 1, "one for the point and one for the experiment"
-
-
-def test_shared_ray_has_a_token_and_keeps_no_variable_of_a_command(
-    services: Services, tmp_path: Path
-) -> None:
-    workspace, secret = services.program.workspace, "a-secret-of-22-letters"
-    file, parts = workspace / "ray.token", services.processes("Ray")
-    token = file.read_text().strip()
-    assert file.stat().st_mode & 0o777 == 0o600
-    assert not any(token in word for part in parts for word in part.cmdline())
-    jobs = f"{services.entries['Ray']['address']}/api/jobs/"
-    assert httpx.get(jobs, timeout=PATIENCE_SECONDS).status_code == httpx.codes.UNAUTHORIZED
-    project = TimedProject(tmp_path / "project", workspace, OF_COMMAND=secret)
-    runs = project.results(project.sweep(2, 0, "executor.num_cpus=1"), "1 Ray worker (shared")
-    assert [(run["OF_COMMAND"], run["OF_SERVICE"]) for run in runs] == [(22, 0)] * 2
-    shown = httpx.get(jobs, headers={"Authorization": f"Bearer {token}"}, timeout=PATIENCE_SECONDS)
-    assert secret not in shown.raise_for_status().text
-    logs = workspace / "logs", Path(parts[1].cwd())
-    assert files_with(secret, *logs) == files_with(token, *logs) == []
-
-
-def test_forms_that_share_ray_do_not_wait_for_each_other(services: Services) -> None:
-    for name in ("sweep/sweep", "study/study"):
-        deployment = services.ask("GET", f"deployments/name/{name}").json()
-        assert deployment["global_concurrency_limit"]["limit"] == 4
-
-
-@pytest.mark.parametrize(
-    ("parameters", "named"),
-    [
-        ({"adversary_shares": [2]}, "maximum of 1"),
-        ({"consensus_rules": ["dictator"]}, "dictator"),
-        ({"nodes": ["many"]}, "integer"),
-    ],
-)
-def test_what_the_form_does_not_allow_is_refused_when_it_is_sent(
-    services: Services, parameters: dict[str, Any], named: str
-) -> None:
-    answer = services.trigger("sweep/sweep", parameters)
-    assert answer.status_code == 409
-    assert named in answer.text
-
-
-def test_nobody_makes_a_worker_write_outside_of_its_workspace(services: Services) -> None:
-    elsewhere = services.program.folder / "elsewhere"
-    config, _ = compose_experiment(["profile=edge", f"workspace={elsewhere}"])
-    parameters = {"config": config.model_dump(mode="json"), "points": []}
-    command = {"command": f"touch {elsewhere}"}  # the worker chooses its own
-    sent = services.trigger("experiment/experiment", parameters, job_variables=command)
-    state, message = services.end_of(sent)
-    assert state == "FAILED"
-    assert str(elsewhere) in message
-    assert not elsewhere.exists()
 
 
 @pytest.mark.nightly

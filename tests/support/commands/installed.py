@@ -19,7 +19,7 @@ from tests.support.commands.program import Program
 from tests.support.docs.pages import ROOT
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the wheel, built from the source distribution once for all workers of a session."""
     own = tmp_path_factory.getbasetemp()

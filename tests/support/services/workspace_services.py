@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -76,3 +77,14 @@ class Services:
                 return state["type"], state["message"] or ""
             assert time.monotonic() < end, state
             time.sleep(BETWEEN_LOOKS_SECONDS)
+
+
+def processes_of(program: Program) -> list[str]:
+    """Return the command lines of all processes that were started for a program's workspace."""
+    found = []
+    home = program.environment.get("PREFECT_HOME", str(program.folder / "prefect_home"))
+    for process in psutil.process_iter():
+        with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+            if process.environ().get("PREFECT_HOME") == home:
+                found.append(" ".join(process.cmdline()))
+    return found

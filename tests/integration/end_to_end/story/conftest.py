@@ -5,8 +5,9 @@ import subprocess
 import pytest
 
 from tests.support.browser.fixtures import chromium, page, picture, serve
+from tests.support.commands.inline import own_environment
 from tests.support.commands.installed import install, wheel
-from tests.support.services.workspace_services import Services
+from tests.support.services.workspace_services import Services, processes_of
 
 __all__ = ["chromium", "page", "picture", "wheel"]
 
@@ -17,8 +18,13 @@ def installed_files(program):
     return {file: file.read_bytes() for file in files if file.is_file()}
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def project(wheel, tmp_path_factory):
+    with own_environment():
+        yield from new_project(wheel, tmp_path_factory)
+
+
+def new_project(wheel, tmp_path_factory):
     """Yield the program in a new project, which is committed to git. The installation must not change."""
     program = install(wheel, tmp_path_factory.mktemp("story"), "all")
     before = installed_files(program)
@@ -35,9 +41,14 @@ def project(wheel, tmp_path_factory):
     assert installed_files(program) == before
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def services(project):
-    """Yield the project's services between `up` and `down`."""
+    yield from services_of(project)
+
+
+def services_of(project):
+    """Yield a project's services between `up` and `down`, which must stop all of them."""
+    project.environment["OF_SERVICE"] = "up"
     project.environment["QUORUMLAB_OVERRIDES"] = (
         "output.plots=false validation=off executor.num_cpus=1"
     )
@@ -47,3 +58,4 @@ def services(project):
             if "quorumlab" in deployment["tags"]:  # maintenance would start by the clock
                 services.ask("POST", f"deployments/{deployment['id']}/pause_deployment")
         yield services
+    assert processes_of(project) == []

@@ -7,14 +7,14 @@ import pytest
 from mlflow import MlflowClient
 
 import quorumlab
-from tests.integration.end_to_end.story.conftest import services
+from tests.integration.end_to_end.story.conftest import services_of
 from tests.integration.end_to_end.story.test_story import ended, next_night, run
 from tests.support.commands.installed import install, wheel
 from tests.support.commands.program import kill_everything
 from tests.support.commands.projects import ran
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of, commands_of, execute
 
-__all__ = ["services", "wheel"]
+__all__ = ["wheel"]
 pytestmark = pytest.mark.timeout(1_800)
 TUTORIAL = ROOT / "docs" / "built-in" / "your-own-agent.md"
 INIT, _, STUDY, SWEEP = commands_of(TUTORIAL)
@@ -35,6 +35,11 @@ def project(wheel, tmp_path_factory):
     program.folder /= "voting"
     yield program
     program.stop_all()
+
+
+@pytest.fixture(scope="module")
+def services(project):
+    yield from services_of(project)
 
 
 def test_killed_run_resumes_and_gives_what_the_model_gives_by_hand(project):

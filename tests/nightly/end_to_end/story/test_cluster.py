@@ -10,9 +10,14 @@ from tests.integration.end_to_end.story import conftest as story
 from tests.support.commands.program import PATIENCE_SECONDS
 from tests.support.services.ray_cluster import ray_cluster
 
-project, wheel = story.project, story.wheel
+wheel = story.wheel
 pytestmark = pytest.mark.timeout(900)
 QUICK = ("orchestrator=none", "output.plots=false", "executor=inline")
+
+
+@pytest.fixture(scope="module")
+def project(wheel, tmp_path_factory):
+    yield from story.new_project(wheel, tmp_path_factory)
 
 
 def run(project, *argv):
