@@ -35,8 +35,7 @@ def test_prefect_asks_for_a_password_that_its_owner_alone_can_read(services: Ser
     workspace, api = services.program.workspace, services.entries["Prefect"]["address"]
     assert (workspace / "prefect.password").stat().st_mode & 0o777 == 0o600
     assert httpx.get(f"{api}/admin/version").status_code == httpx.codes.UNAUTHORIZED
-    for log in workspace.glob("logs/*"):
-        assert services.password[1] not in log.read_text(), log
+    assert files_with(services.password[1], workspace / "logs") == []
 
 
 def test_prefect_refuses_foreign_pages(services: Services) -> None:
