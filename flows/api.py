@@ -67,7 +67,7 @@ def run(
             `--model`: `"wolves.py:WolfSheep"`.
         parameters: The model's arguments by name. A list, a range or a one-dimensional array is
             swept. A data frame has a row for each point. With this argument, `pd.DataFrame(results)`
-            has the rows of Mesa's `batch_run`.
+            works as after Mesa's `batch_run`; `results.to_frame()` always does.
         replicates: Runs of each point.
         steps: Steps of each run.
         name: Name of the experiment; by default one that is made from its settings.
@@ -86,8 +86,10 @@ def run(
         >>> from shop import shop
         >>> sweep = {"parameters": {"tills": [1, 2, 3]}, "replicates": 10, "name": "tills"}
         >>> done = run("metrics.wait=lower", model=shop, quiet=True, **sweep)
-        >>> done.runs.groupby("parameters.tills")["wait"].mean().is_monotonic_decreasing
+        >>> done.to_frame().groupby("tills")["wait"].mean().is_monotonic_decreasing
         True
+        >>> done.means["tills"].tolist()
+        [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
     arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)

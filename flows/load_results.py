@@ -56,7 +56,7 @@ def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
 def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
     """Return the results of an experiment so far.
 
-    `metrics` are expressions to add to `runs` and `points`, such as `"max(ill)"` or `"length"`.
+    `metrics` are expressions to add to `means`, `runs` and `points`, such as `"max(ill)"` or `"length"`.
 
     Raises:
         UserError: there is no such experiment or metric, or no workspace.

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.flows.result_charts import ResultCharts
 from quorumlab.flows.run_data import RunData
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
@@ -22,13 +23,12 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.conclusion import reading_method
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.text.escaping import for_file
-from quorumlab.sim_core.text.messages import expect_known, shown
-from quorumlab.tasks.report.notebook import notebook_view
+from quorumlab.sim_core.text.messages import expect_known, listed
 
 if TYPE_CHECKING:
     import altair as alt
@@ -36,8 +36,11 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Results(RunData):
-    """The answer and the tables of an experiment. A notebook shows the answer with its picture."""
+class Results(RunData, ResultCharts):
+    """The answer and the tables of an experiment. A notebook shows the answer with its picture.
+
+    Start with `to_frame()`, which has the runs, and `means`, which has the points.
+    """
 
     name: str
     state: str
@@ -70,6 +73,20 @@ class Results(RunData):
         return "\n".join([answer.heading, *answer.texts])
 
     @property
+    def means(self) -> pd.DataFrame:
+        """A row for each point, by its label: its parameters, and the mean of each metric.
+
+        If a result has the name of a swept parameter, that parameter is `parameters.NAME`.
+
+        Examples:
+            >>> load("tills").means.sort_values("wait")["tills"].tolist()
+            [3, 2, 1]
+        """
+        from quorumlab.sim_core.analysis.plain_tables import means_frame
+
+        return means_frame(self._results)
+
+    @property
     def warnings(self) -> list[str]:
         """What speaks against trusting the results."""
         return list(map(str, self._conclude().warnings))
@@ -94,15 +111,18 @@ class Results(RunData):
         *,
         metric: str | None = None,
         x: str | None = None,
+        y: str | None = None,
         color: str | None = None,
         facet: str | Sequence[str] | None = None,
     ) -> alt.TopLevelMixin:
-        """Return a chart of the report as an Altair chart, which you can change, combine and save.
+        """Return an Altair chart, which you can change, combine and save.
 
         Args:
-            name: That of its file in `plots/`, such as `"intervals"`; by default the chart of the answer.
-            metric: In place of `name`, the metric to draw over the factors.
+            name: A metric, or a chart by the name of its file in `plots/`, such as `"intervals"`.
+                By default the chart of the answer.
+            metric: The same as `y`.
             x: The factor on the horizontal axis. Factors without a role are averaged.
+            y: The metric to draw over the factors.
             color: The factor that gives each curve its colour.
             facet: The factor that makes panels, or two for their columns and rows.
 
@@ -110,55 +130,22 @@ class Results(RunData):
             UserError: there is no such chart, metric or factor. The message lists those that there are.
 
         Examples:
-            >>> chart = load("tills").plot().properties(title="Three tills are enough")
+            >>> chart = load("tills").plot("wait").properties(title="Three tills are enough")
             >>> chart.save("tills.svg")
+            >>> load("tills").plot(x="tills", y="cost").save("cost.svg")
         """
         from quorumlab.flows.notebook.charts import for_caller
 
-        if metric or x or color or facet:
-            if name is not None:
-                raise UserError(
-                    "pass the name of a chart, or metric, x, color and facet, but not both"
-                )
-            if (views := self._conclude().views) is None:
-                raise UserError(
-                    f"{self.name} has no factors to draw results over. Call plot() without them"
-                )
-            panels = [facet] if isinstance(facet, str) else list(facet or ())
-            return for_caller(views().chosen(metric, x, color, panels))
-        names = []
-        for each, chart in self._charts():
-            if name in (None, each):
-                return for_caller(chart)
-            names.append(each)
-        if name is not None and (found := self._chart_of_a_metric(name)) is not None:
-            return for_caller(found)
-        if not names:
-            raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
-        raise UserError(f"{self.name} has no chart {shown(name)}. Choose from {', '.join(names)}")
-
-    def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
-        for _, charts in self._conclude().charts(lambda _: [self.steps]):
-            yield from ((for_file(name, charts), chart) for name, chart in charts.items())
-
-    def _chart_of_a_metric(self, name: str) -> alt.TopLevelMixin | None:
-        """Return a chart such as `over_wait` for any metric. Which few have files depends on the findings."""
-        from quorumlab.sim_core.charts.factors import named_chart
-
-        kind, _, metric = name.partition("_")
-        views = self._conclude().views
-        if views is None or metric not in metric_names(self._results.records):
-            return None
-        layout = views().layout
-        kinds = ["factors", *(["over", "map"][: len(layout.factors)] if layout.is_grid else [])]
-        return named_chart(views(), name) if kind in kinds else None
-
-    def _repr_html_(self) -> str:
-        """Return the answer, its picture, the warnings and the main table."""
-        from quorumlab.sim_core.charts.theme import render_chart
-
-        lead = next((render_chart(*each).svg for each in self._charts()), None)
-        return notebook_view(self.name, self._results.records, self._conclude(), lead)
+        if not (metric or x or y or color or facet):
+            return for_caller(self._chart_called(name))
+        named = list(dict.fromkeys(each for each in (name, metric, y) if each))
+        if len(named) > 1:
+            raise UserError(
+                f"plot draws one metric or chart, but got {listed(named)}. To put charts side by "
+                "side, join them with |"
+            )
+        panels = [facet] if isinstance(facet, str) else list(facet or ())
+        return for_caller(self._chart_of(next(iter(named), None), x, color, panels))
 
     @property
     def trials(self) -> pd.DataFrame:
@@ -207,8 +194,9 @@ class Results(RunData):
 
     def compare(
         self,
-        baseline: str | None = None,
+        baseline: str | Results | None = None,
         *,
+        against: Results | str | None = None,
         metrics: Sequence[str] = (),
         alpha: float | None = None,
         smallest_effect: float | None = None,
@@ -217,7 +205,10 @@ class Results(RunData):
         """Return a row per point and metric: difference from a baseline, interval, p, verdict.
 
         Args:
-            baseline: Label of a point; by default the configuration's, or the first.
+            baseline: Label of a point; by default the configuration's, or the first. Other
+                results are taken as `against`.
+            against: Earlier results of the same workspace, or their name. Each point is then compared
+                with the same point there, and `attrs["sentence"]` has the answer in words.
             metrics: Metrics or expressions such as `"max(ill)"`; by default the configuration's,
                 or the main ones.
             alpha: Family-wise error rate; by default the configuration's.
@@ -236,6 +227,23 @@ class Results(RunData):
         """
         import pandas as pd
 
+        if isinstance(baseline, Results) and against is None:
+            baseline, against = None, baseline
+        if against is not None:
+            from quorumlab.flows.commands.compare_results import changes_frame
+
+            if baseline is not None:
+                raise UserError("against compares each point with its old self. Leave out baseline")
+            return changes_frame(
+                self.folder.parents[1],
+                self._in_this_workspace(against) if isinstance(against, Results) else against,
+                self._history.experiment,
+                metrics=metrics,
+                alpha=alpha,
+                smallest_effect=smallest_effect,
+                group=group,
+            )
+        assert not isinstance(baseline, Results)
         if group is not None:
             from quorumlab.sim_core.analysis.table_metrics import TableMetrics
 
@@ -245,6 +253,15 @@ class Results(RunData):
             baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
         )
         return pd.DataFrame(report.rows())
+
+    def _in_this_workspace(self, other: Results) -> Experiment:
+        ours, theirs = self.folder.parents[1], other.folder.parents[1]
+        if ours.resolve() != theirs.resolve():
+            raise UserError(
+                f"{self.name} is in the workspace {ours}, and {other.name} in {theirs}. "
+                "To compare them, run both with the same workspace=..."
+            )
+        return other._history.experiment
 
     def best(self, metric: str, *, alpha: float | None = None) -> pd.DataFrame:
         """Return a row per point, best mean first. Column `can_be_best` marks the possible winners.
@@ -294,6 +311,8 @@ class Results(RunData):
             >>> load("tills").report(metrics=["wait"]).comparisons[0].sentence
             'tills-2 is better in wait: ...'
         """
+        if isinstance(baseline, Results):
+            raise UserError("report takes the label of a point. For two results, use compare")
         question = replace(Question.of(self.config), with_bands=False)
         if smallest_effect is not None:
             question = replace(question, smallest=SmallestEffect(smallest_effect))

@@ -24,6 +24,21 @@ class RunData:
     folder: Path
     _results: ExperimentResults
 
+    def to_frame(self) -> pd.DataFrame:
+        """Return a row for each finished run, with its parameters and results under their own names.
+
+        These are the rows of Mesa's `batch_run`: a model that collects its agents has a row for each,
+        and `collect.every` adds rows for earlier steps. If a result has the name of a swept parameter,
+        that parameter is `parameters.NAME`.
+
+        Examples:
+            >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
+            {1: 10, 2: 10, 3: 10}
+        """
+        from quorumlab.sim_core.analysis.plain_tables import rows_frame
+
+        return rows_frame(self.folder.parents[1], self._results.records)
+
     def table(
         self,
         name: str,

@@ -24,6 +24,11 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
     Raises:
         UserError: a model has collected several times in a step, and only some collections are kept.
     """
+    return (row for _, row in rows_of_runs(workspace, records))
+
+
+def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tuple[RunRecord, Row]]:
+    """Yield each of the `batch_rows` with its run."""
     finished = [run for run in records if run.state == State.FINISHED]
     model, agents = (_Collections(workspace, finished, name) for name in ("model", "agents"))
     for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
@@ -42,7 +47,7 @@ def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
             row = {"RunId": number, "iteration": run.replicate, "Step": step, **settings}
             row |= of_model[step][-1] if step in of_model else metrics
             for agent in of_agents.get(step) or [{}]:
-                yield row | {"AgentID" if k == "agent" else k: v for k, v in agent.items()}
+                yield run, row | {"AgentID" if k == "agent" else k: v for k, v in agent.items()}
 
 
 def _settings(run: RunRecord) -> Row:

@@ -3,7 +3,7 @@
 from quorumlab import run
 
 done = run("simulation.nodes=50", points={"honest": [], "poisoned": ["adversary=poisoner"]})
-done.runs.groupby("label")["f1"].mean()
+done.means["f1"]
 
 This module also has what a plug-in model needs. The other public modules are `stages`,
 `capabilities`, `network` and `mesa`.

@@ -27,7 +27,7 @@ def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed-1.5 is better" in output
     assert re.search(r"example-\w+: 2 points, 40 runs", output), "the study is the last sweep"
-    waits = pd.read_csv(program.folder / "results.csv").groupby("label")["wait"].mean()
+    waits = pd.read_csv(program.folder / "results.csv").groupby("speed")["wait"].mean()
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
-    assert waits["speed-1.5"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
-    assert waits["speed-1.2"] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)
+    assert waits[1.5] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
+    assert waits[1.2] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)

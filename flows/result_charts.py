@@ -1,0 +1,98 @@
+"""The part of `Results` that finds the chart for `plot`, and shows the answer in a notebook.
+
+`plot` takes one name, which may be that of a chart of the report, such as `"intervals"`, or that of a
+metric, such as `"wait"`. The chart comes first if both exist. `y="wait"` always means the metric.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+from quorumlab.tasks.report.notebook import notebook_view
+
+if TYPE_CHECKING:
+    import altair as alt
+    import pandas as pd
+
+
+class ResultCharts:
+    """Makes each chart when it is asked for, since Altair is slow."""
+
+    name: str
+    state: str
+    steps: pd.DataFrame
+    _results: ExperimentResults
+    _conclude: Callable[[], Findings]
+
+    def _chart_called(self, name: str | None) -> alt.TopLevelMixin:
+        names = []
+        for each, chart in self._charts():
+            if name in (None, each):
+                return chart
+            names.append(each)
+        metrics = metric_names(self._results.records)
+        if name in metrics:
+            return self._chart_of(name)
+        if name is not None and (found := self._chart_without_a_file(name)) is not None:
+            return found
+        if not names:
+            raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
+        raise UserError(
+            f"{self.name} has no chart {shown(name)}. Choose from {', '.join(names)}, "
+            f"or a metric: {listed(metrics)}"
+        )
+
+    def _chart_of(
+        self,
+        metric: str | None,
+        x: str | None = None,
+        color: str | None = None,
+        panels: Sequence[str] = (),
+    ) -> alt.TopLevelMixin:
+        """Return a metric over the factors. If there are none, return its values at each point."""
+        from quorumlab.sim_core.charts.points import intervals
+        from quorumlab.sim_core.charts.theme import Colours
+
+        views = self._conclude().views
+        if views is not None:
+            return views().chosen(metric, x, color, panels)
+        if metric is None or x or color or panels:
+            raise UserError(
+                f"{self.name} has no factors to draw results over. Leave out x, color and facet"
+            )
+        finished = [run for run in self._results.records if run.state == State.FINISHED]
+        if not finished:
+            raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
+        expect_known("metric", [metric], metric_names(finished))
+        return intervals(finished, [metric], Colours(self._results.labels))
+
+    def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
+        for _, charts in self._conclude().charts(lambda _: [self.steps]):
+            yield from ((for_file(name, charts), chart) for name, chart in charts.items())
+
+    def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:
+        """Return a chart such as `over_wait` for any metric. Which few have files depends on the findings."""
+        from quorumlab.sim_core.charts.factors import named_chart
+
+        kind, _, metric = name.partition("_")
+        views = self._conclude().views
+        if views is None or metric not in metric_names(self._results.records):
+            return None
+        layout = views().layout
+        kinds = ["factors", *(["over", "map"][: len(layout.factors)] if layout.is_grid else [])]
+        return named_chart(views(), name) if kind in kinds else None
+
+    def _repr_html_(self) -> str:
+        """Return the answer, its picture, the warnings and the main table."""
+        from quorumlab.sim_core.charts.theme import render_chart
+
+        lead = next((render_chart(*each).svg for each in self._charts()), None)
+        return notebook_view(self.name, self._results.records, self._conclude(), lead)
