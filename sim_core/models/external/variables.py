@@ -16,6 +16,8 @@ from quorumlab.sim_core.text.messages import shown
 ENV_SET, ENV_COPY = "hydra.job.env_set", "hydra.job.env_copy"
 THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
 """The others follow the first, as they do by hand."""
+THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
+"""NumPy uses Apple's Accelerate there, which reads only this. It follows too, unless it is copied."""
 HASH_SEED = "PYTHONHASHSEED"
 MIN_SECRET = 6
 """Shorter values, such as `1` or `true`, occur in a text by chance."""
@@ -58,7 +60,8 @@ class JobSection(Frozen):
         A sum depends on the number of threads, and the order of a set on the hash seed.
         """
         threads = self.env_set.get(THREAD_COUNTS[0], "1")
-        return dict.fromkeys(THREAD_COUNTS, threads) | {HASH_SEED: "0"} | self.env_set
+        counts = [name for name in (*THREAD_COUNTS, THREADS_ON_MACOS) if name not in self.env_copy]
+        return dict.fromkeys(counts, threads) | {HASH_SEED: "0"} | self.env_set
 
     def named_files(self, start: Path) -> list[str]:
         """Return the set values that name a file. A folder, such as that of `TMPDIR`, is rarely an input."""
