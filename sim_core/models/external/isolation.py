@@ -10,7 +10,6 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
 
 STEPS, SPARE_SECONDS = 5, 3.0
-CRASHES = ("SIGSEGV", "SIGABRT", "SIGBUS", "SIGILL", "SIGTRAP")
 Ask = Callable[[Request, Callable[[], None]], Iterable[Response]]
 
 
@@ -34,12 +33,19 @@ class Forks:
             self.is_proved = _agree(request, ask, 2 * import_seconds + SPARE_SECONDS)
         return "process" if self.is_proved is False else "fork"
 
-    def give_up_after(self, error: ModelFailed) -> bool:
-        """Go on with interpreters if a fork has crashed that only the trial spoke for. Say whether."""
-        has_crashed = bool(self.is_proved) and error.problem.partition("\n")[0].endswith(CRASHES)
-        if has_crashed:
-            self.is_proved = False
-        return has_crashed
+    def give_up(self) -> bool:
+        """After a signal has ended a run, go on with interpreters if only the trial spoke for forks.
+
+        Apple's libraries reject a fork with various signals, among them SIGKILL. If the signal had
+        another cause, such as a lack of memory, the interpreter gets it too, and the run fails.
+
+        Returns:
+            Whether forks are given up now, so that the run deserves another try.
+        """
+        if not self.is_proved:
+            return False
+        self.is_proved = False
+        return True
 
 
 def time_limit(

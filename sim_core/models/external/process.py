@@ -74,6 +74,8 @@ class ModelProcess:
         self._first_mb = self._growth_mb = 0.0
         self._is_answering = self._is_closed = False
         self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
+        self.has_crashed = False
+        """Whether a signal that we did not send has ended it during a request."""
         self.last_stack = ""
         """Where the model stood when a limit stopped it."""
         position = self._new_folder(own_folder)
@@ -177,6 +179,7 @@ class ModelProcess:
                 if finished:
                     return
             code = self._process.wait()
+            self.has_crashed = code < 0 and not self._is_closed
             cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
             if code == -signal.SIGKILL:
                 cause += " (sent by a user, or because memory ran out)"

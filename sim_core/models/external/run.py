@@ -210,8 +210,9 @@ class ExternalRun(SeparateProcess):
         """Yield the run's responses. If its fork crashes, a new interpreter may start it over."""
         try:
             yield from self._from(self._saved)
-        except ModelFailed as error:
-            if not self._host.forks.give_up_after(error):
+        except ModelFailed:
+            has_crashed = self._has_asked and self._host.answering.has_crashed
+            if not (has_crashed and self._host.forks.give_up()):
                 raise
             yield from self._from(Saved())
 

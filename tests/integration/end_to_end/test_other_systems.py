@@ -149,7 +149,8 @@ SWEEPS = """
 import json, os, sys, quorumlab
 for folder, *keys in map(json.loads, sys.stdin):
     os.chdir(folder)
-    found = quorumlab.run(*keys, "model=external", "executor=inline", "check_seed=false", quiet=True)
+    keys += "model=external", "executor=inline", "check_seed=false"
+    found = quorumlab.run(*keys, quiet=True, raise_on_failure=False)
     starts = [found.files(run)["printed.txt"].read_text().strip() for run in found.runs.run_id]
     print(found.runs.assign(start=starts).to_json(orient="records"), flush=True)
 """
@@ -190,6 +191,8 @@ def test_macos_forks_the_runs_of_a_mesa_sweep(sweep_of, tmp_path):
     ("in_a_fork", "starts"),
     [
         ("seed == 2 and os.abort()", ["fork", "new"]),
+        ("seed == 2 and os.kill(os.getpid(), 9)", ["fork", "new"]),
+        ("seed == 2 and os.kill(os.getpid(), 15)", ["fork", "new"]),
         ("seed += 1", ["new"] * 2),
         ("time.sleep(600)", ["new"] * 2),
     ],
@@ -205,6 +208,32 @@ def test_macos_goes_on_with_interpreters_where_a_fork_fails(sweep_of, tmp_path, 
     runs = sweep_of("program=model.py:f", "experiment.seeds=[1,2,3]")
     assert [run["y"] for run in runs] == [1, 2, 3]
     assert [run["start"] for run in runs][:2] == starts
+
+
+@pytest.mark.parametrize(
+    ("end", "starts", "error"),
+    [
+        ("os.kill(os.getpid(), 9)", ["fork", "new"], "because memory ran out"),
+        ("os._exit(7)", ["fork"], "exit code 7"),
+        ("raise ValueError('no SIGABRT')", ["fork"], "no SIGABRT"),
+    ],
+)
+def test_macos_tries_an_interpreter_once_and_only_after_a_signal(
+    sweep_of, tmp_path, end, starts, error
+):
+    (tmp_path / "project/model.py").write_text(
+        "import os\nIMPORTER = os.getpid()\n"
+        "def f(seed=0):\n"
+        "    print('start', flush=True)\n"
+        "    if seed == 2:\n"
+        f"        with open({str(tmp_path / 'starts')!r}, 'a') as file:\n"
+        "            print('new' if os.getpid() == IMPORTER else 'fork', file=file)\n"
+        f"        {end}\n"
+        "    return {'y': seed}\n"
+    )
+    _, failed = sweep_of("program=model.py:f", "experiment.seeds=[1,2]")
+    assert error in failed["error"]
+    assert (tmp_path / "starts").read_text().split() == starts
 
 
 def test_macos_runs_a_model_whose_import_locks_a_file(sweep_of, tmp_path):
