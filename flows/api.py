@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 import re
-import tempfile
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
@@ -31,6 +30,7 @@ from quorumlab.flows.results import Results
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
 
@@ -221,7 +221,7 @@ def calibrate(
     arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
     factors = arguments.full_keys(factors)
     words, fixed = arguments.for_search(factors)
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+    with TemporaryFolder() as folder:
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
         if data is not None and not isinstance(data, Path | str):
             data.to_csv(str(file), index=data.index.name is not None)

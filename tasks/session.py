@@ -15,6 +15,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.folders import temporary
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
@@ -23,6 +24,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from quorumlab.tasks.outcome import Outcome
@@ -150,6 +152,13 @@ def _warn(listener: ProgressListener, log: Log, text: str) -> None:
     log.warning("%s", text)
 
 
+def _remove_what_kills_left(workspace: Workspace, name: str) -> None:
+    copies.remove_abandoned()
+    temporary.remove_abandoned()
+    temporary.remove_abandoned(workspace.folder)
+    temporary.remove_abandoned(workspace.experiment(name))
+
+
 @contextmanager
 def open_session(
     name: str,
@@ -167,6 +176,7 @@ def open_session(
     began, listener = clock(), listener or LISTENER.get()
     workspace = open_workspace(config.workspace)
     remember_ledger(workspace, config.ledger)
+    _remove_what_kills_left(workspace, name)
     checkpoints = CheckpointFolder(workspace.checkpoints)
     ledger = Ledger(
         open_engine(workspace.database, config.ledger),

@@ -1,4 +1,9 @@
-"""Write the result files of an experiment."""
+"""Write the result files of an experiment.
+
+Each file and each data set appears whole. `summary.json` speaks for all of them, so it is written last.
+If an experiment has got other runs, its old summary and tables go first. So a kill leaves either a
+summary with all its files, or no summary, and never the tables of two results side by side.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +56,8 @@ HIDDEN = {
     "seed_is_given",
     "is_deterministic",
 }
-PAGE, RECORD, STEPS = "report.html", "made.json", "steps.parquet"
+PAGE, RECORD, SUMMARY = "report.html", "made.json", "summary.json"
+RUNS, STEPS = "runs.parquet", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -86,15 +92,18 @@ def write_results(
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
         made = GeneratedFiles(session.folder, _hash([origin, words]))
-        if session.config.output.tables or _has_other_runs(session.folder, outcome):
+        has_other_runs = _has_other_runs(session.folder, outcome)
+        if has_other_runs:
+            _withdraw_earlier_result(session)
+        if session.config.output.tables or has_other_runs:
             _withdraw(session.folder, outcome.conclusion.documents)
         are_current = made.are_current()
-        write_summary(session, outcome)
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
-        if are_current:
-            return made
-        return replace(made, new=tuple(make_files(session, outcome)))
+        if not are_current:
+            made = replace(made, new=tuple(make_files(session, outcome)))
+        write_summary(session, outcome)
+        return made
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
@@ -110,11 +119,20 @@ def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
 def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
     """Return whether the files in a folder were made from other results, as far as they tell."""
     try:
-        runs = json.loads((folder / "summary.json").read_bytes())["runs"]
+        runs = json.loads((folder / SUMMARY).read_bytes())["runs"]
         before = {(run["state"], run["ledger_head"]) for run in runs}
     except (FileNotFoundError, ValueError, KeyError):
         return False
     return before != {(run.state, run.ledger_head) for run in outcome.results.records}
+
+
+def _withdraw_earlier_result(session: Session) -> None:
+    """Remove the summary of other runs, and their tables if new ones are about to be written."""
+    results = ResultFolder(session.folder)
+    results.withdraw([SUMMARY])
+    if session.config.output.tables:
+        results.withdraw([PAGE, RUNS, STEPS])
+        results.keep_data_sets((), session.warn)
 
 
 def _withdraw(folder: Path, documents: Mapping[str, Any]) -> None:
@@ -180,15 +198,14 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
-    runs, steps = session.folder / "runs.parquet", session.folder / STEPS
+    runs, steps = session.folder / RUNS, session.folder / STEPS
     write_whole(runs, outcome.results.runs.to_parquet(index=False))
     records, tables = outcome.results.records, []
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
     if any(descriptions(record.details) for record in records):
         from quorumlab.tasks.report.data_sets import write_data_sets
 
-        tables = write_data_sets(session.workspace.folder, session.folder, records)
-        ResultFolder(session.folder).keep_data_sets(set(tables))
+        tables = write_data_sets(session.workspace.folder, session.folder, records, session.warn)
     return [runs, steps, *tables]
 
 
@@ -253,13 +270,16 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     )
     resolved = {**values, "points": settings}
     write_whole(session.folder / "config.yaml", yaml_text(resolved))
-    write_json(session.folder / "summary.json", summary)
+    write_json(session.folder / SUMMARY, summary)
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     """Add the MLflow run ID of each point to summary.json."""
-    path = folder / "summary.json"
-    summary = read_json(path)
+    path = folder / SUMMARY
+    try:
+        summary = read_json(path)
+    except FileNotFoundError:  # another command is writing a newer result, and will publish that
+        return
     for entry in (*summary["points"], *summary["runs"]):
         entry["mlflow_run_id"] = runs.get(entry["label"])
     with ResultFolder(folder).recording():
@@ -287,10 +307,13 @@ class GeneratedFiles:
 
     def note(self) -> None:
         """Record the new files as published and up to date."""
-        if self.new:
-            write_json(
-                self.folder / RECORD, {"made_of": self.origin, "files": self._times(self.new)}
-            )
+        if not self.new:
+            return
+        try:
+            times = self._times(self.new)
+        except FileNotFoundError:  # another command is replacing them, and will record its own
+            return
+        write_json(self.folder / RECORD, {"made_of": self.origin, "files": times})
 
     def _times(self, files: Sequence[Path]) -> dict[str, int]:
         """Return when each file was changed, in nanoseconds since 1970."""

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from functools import partial
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import streamlit as st
 from rich.console import Console
@@ -14,6 +12,7 @@ from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.flows.commands.compare import compare_experiments
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -91,8 +90,8 @@ def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric
         UserError: there are too many runs, or the versions of the model differ.
     """
     _expect_few_runs(ledger, names)
-    with TemporaryDirectory() as folder:
-        page = Path(folder) / "comparison.html"
+    with TemporaryFolder() as folder:
+        page = folder / "comparison.html"
         compare_experiments(
             ledger,
             names,

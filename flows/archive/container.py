@@ -15,8 +15,8 @@ from pathlib import Path, PurePosixPath
 
 from pydantic import BaseModel, Field, ValidationError
 
-from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.folders.workspace import writing_whole
+from quorumlab.sim_core.errors import DataError, FileWriteError
+from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.schema import Name
 from quorumlab.sim_core.text.messages import shown
@@ -73,12 +73,18 @@ def pack(folder: Path, target: Path) -> None:
     """Write the files of a folder as an archive, with their checksums."""
     lines = [f"{sha256_of_file(path)}  {name}\n" for name, path in files_in(folder).items()]
     (folder / CHECKSUMS).write_text("".join(lines), "utf-8")
-    with (
-        writing_whole(target) as file,
-        zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
-    ):
-        for name, path in files_in(folder).items():
-            archive.write(path, name)
+    try:
+        target.parent.mkdir(parents=True, exist_ok=True)
+        with TemporaryFolder(target.parent, HIDDEN) as temporary:
+            new = temporary / "unfinished"
+            with zipfile.ZipFile(
+                new, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False
+            ) as archive:
+                for name, path in files_in(folder).items():
+                    archive.write(path, name)
+            new.replace(target)
+    except OSError as error:
+        raise FileWriteError(place=target, reason=error.strerror or error) from error
 
 
 @contextmanager
@@ -192,8 +198,8 @@ def changed_in(archive: zipfile.ZipFile, folder: Path) -> list[str]:
 
 
 def unpack(archive: zipfile.ZipFile, folder: Path) -> None:
-    """Write a `checked` archive into an empty folder. Its manifest comes last, and marks it as whole."""
-    for entry in sorted(_entries(archive), key=lambda entry: entry.filename == MANIFEST):
+    """Write a `checked` archive into an empty folder."""
+    for entry in _entries(archive):
         top, _, below = entry.filename.partition("/")
         path = folder / below if below else folder / UNPACKED / top
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -19,6 +18,7 @@ from quorumlab.flows.benchmarks.parts import (
 from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_module, run_program
 from quorumlab.flows.benchmarks.shapes import Shape, scaled, shapes
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import expect_known
 
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
@@ -43,7 +43,7 @@ def run_shape(shape: Shape, *overrides: str) -> Sample:
 def run_calibration(runs: int, *overrides: str) -> Sample:
     """Measure a calibration of a queue to its mean wait, without a noise model."""
     file = Path(workloads.__file__)
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+    with TemporaryFolder() as folder:
         data = Path(folder, "observed.csv")
         data.write_text("metric,value\nwait,2\n", "utf-8")
         settings = (f"calibrate.data={data.name}", PRIORS, f"calibrate.runs={runs}", *overrides)

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache, partial
-from pathlib import Path
 
 import numpy as np
 
 from quorumlab.flows.benchmarks.samples import seconds_of
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.runs.batch import Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -66,9 +65,9 @@ def use_ledger(what: str) -> float:
         with ledger.engine.begin() as connection:
             insert_entries(connection, ENTRY_TABLES["vote"], [(run, votes)])
 
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder, ThreadPoolExecutor(1) as pool:
-        engine = open_engine(Path(folder) / "ledger.db")
-        ledger = Ledger(engine, CheckpointFolder(Path(folder) / "checkpoints"))
+    with TemporaryFolder() as folder, ThreadPoolExecutor(1) as pool:
+        engine = open_engine(folder / "ledger.db")
+        ledger = Ledger(engine, CheckpointFolder(folder / "checkpoints"))
         writing = pool.map(partial(seconds_of, insert), range(50))
         queries = [seconds_of(ledger.row_counts, {0: 1}) for _ in range(100 * (what == "query"))]
         inserted = list(writing)

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 import psutil
 
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import shortened
 
 SETTINGS = ("PREFECT_", "MLFLOW_", "QUORUMLAB_")
@@ -119,10 +120,10 @@ def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Samp
     Raises:
         QuorumlabError: it failed.
     """
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+    with TemporaryFolder() as folder:
         for file in files:
             shutil.copy(file, folder)
-        return measure_program([sys.executable, "-m", module, *arguments], Path(folder))
+        return measure_program([sys.executable, "-m", module, *arguments], folder)
 
 
 def run_program(*arguments: str, files: Sequence[Path] = ()) -> Sample:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import tempfile
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from importlib.metadata import version
@@ -23,6 +22,7 @@ from quorumlab.flows.experiment import report_experiment
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.result_folder import ResultFolder
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -60,10 +60,10 @@ def archive_experiments(
     here = project_folder().resolve()
     choices = Choices(*([absolute(path, here) for path in paths] for paths in (include, exclude)))
     with (
-        tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary,
+        TemporaryFolder() as temporary,
         console.status("") as status,
     ):
-        top = Path(temporary).resolve()
+        top = temporary.resolve()
         staged = top / PROJECT / WORKSPACE
         with opened(folder) as (place, ledger):
             experiments = _chosen(ledger, names)

@@ -26,8 +26,9 @@ from quorumlab.flows.slurm.jobs import versions_of_jobs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
-from quorumlab.sim_core.folders.result_folder import UNFINISHED, ResultFolder
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.folders import temporary
+from quorumlab.sim_core.folders.result_folder import ResultFolder
+from quorumlab.sim_core.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.deletion import delete_unused, unused_attempts
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
@@ -48,7 +49,7 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
+from quorumlab.sim_core.versions.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
@@ -239,14 +240,14 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
     record, copies = DeliveryRecord(workspace.folder), abandoned()
     is_idle = not any(is_at_work(ledger.engine, each.name) for each in ledger.experiments())
     parts = RunFiles(workspace.folder).unfinished() if is_idle else []
-    temporary = record.temporary_files()
+    outputs = record.temporary_files()
 
     def remove_outputs() -> None:
         with record.locked():  # a delivery that was under way has ended by then
             for path in (*record.temporary_files(), *parts):
-                remove(path)
+                temporary.remove(path)
 
-    n_bytes = sum(map(_bytes_of, temporary)) + sum(map(bytes_below, parts))
+    n_bytes = sum(map(_bytes_of, outputs)) + sum(map(bytes_below, parts))
     return [
         Removal(
             "workers' copies of projects",
@@ -254,8 +255,29 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
             sum(map(_own_bytes, copies)),
             remove_abandoned,
         ),
-        Removal("unfinished outputs", len(temporary) + len(parts), n_bytes, remove_outputs),
+        Removal("unfinished outputs", len(outputs) + len(parts), n_bytes, remove_outputs),
+        _temporary_folders(workspace, is_idle=is_idle),
     ]
+
+
+def _temporary_folders(workspace: Workspace, *, is_idle: bool) -> Removal:
+    """Return the temporary folders of killed commands, in TMPDIR and in the workspace.
+
+    Locks of other hosts may not be visible. But the ledger knows whether any host is at work.
+    """
+    parents = [workspace.folder, *_result_folders(workspace)]
+    here = [folder for parent in (None, *parents) for folder in temporary.abandoned(parent)]
+    entries = (path for parent in parents for path in parent.iterdir()) if is_idle else ()
+    elsewhere = [path for path in entries if temporary.is_of_another_host(path) and _is_old(path)]
+
+    def remove() -> None:
+        for folder in here:
+            temporary.remove_if_abandoned(folder)
+        for folder in elsewhere:
+            temporary.remove(folder)
+
+    folders = [*here, *elsewhere]
+    return Removal("temporary folders", len(folders), sum(map(_own_bytes, folders)), remove)
 
 
 def _own_bytes(folder: Path) -> int:
@@ -289,12 +311,24 @@ def database_removals(ledger: Ledger) -> list[Removal]:
 
 def unfinished_files(workspace: Workspace) -> list[Path]:
     """Return temporary files that are too old to be in use."""
-    latest = time.time() - HOUR
-    results = (p for p in workspace.experiment("x").parent.glob("*/") if not p.is_symlink())
-    files = [path for folder in (workspace.folder, *results) for path in folder.iterdir()]
-    files = [path for path in files if UNFINISHED.fullmatch(path.name)]
-    files += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
-    return [path for path in files if path.is_file() and path.stat().st_mtime < latest]
+    tops, found = {workspace.folder, *_result_folders(workspace)}, list[Path]()
+    for inner, _, names in os.walk(workspace.folder):
+        # Further down, a file with a name from an earlier release may be the output of a model.
+        start = "" if Path(inner) in tops else f"{inner}/"
+        found += [Path(inner, name) for name in names if UNFINISHED.fullmatch(start + name)]
+    found += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
+    return [path for path in found if path.is_file() and _is_old(path)]
+
+
+def _result_folders(workspace: Workspace) -> list[Path]:
+    return [path for path in workspace.experiment("x").parent.glob("*/") if not path.is_symlink()]
+
+
+def _is_old(path: Path) -> bool:
+    try:
+        return path.stat().st_mtime < time.time() - HOUR
+    except FileNotFoundError:  # its process has just finished with it
+        return False
 
 
 def _old_derived_files(

@@ -6,7 +6,6 @@ import json
 import os
 import platform
 import shutil
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass
@@ -31,6 +30,7 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkspaceError,
 )
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
@@ -134,8 +134,8 @@ def check_work() -> Iterator[CheckResult]:
 
 def ask_own_server() -> None:
     """Start a Prefect server on the loopback, as `run` and `up` do, and send it a request."""
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder, ExitStack() as stack:
-        provide_database(database := Path(folder) / "prefect.db")
+    with TemporaryFolder() as folder, ExitStack() as stack:
+        provide_database(database := folder / "prefect.db")
         server = TemporaryServer(database)
         stack.callback(server.stop)
         if reason := server.wait():

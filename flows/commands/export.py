@@ -18,13 +18,14 @@ from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.folders.temporary import can_be_filled, filling_whole
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
+from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.records.stored import TABLES, descriptions
@@ -35,6 +36,7 @@ from quorumlab.sim_core.versions.written import note_own_files
 if TYPE_CHECKING:
     from sqlalchemy import Table
 
+MANIFEST = "manifest.json"
 COPIED = (
     "summary.json",
     "config.yaml",
@@ -50,53 +52,61 @@ COPIED = (
 
 
 def export_experiment(folder: Path, name: str, target: Path, console: Console) -> None:
-    """Write an experiment to a new or empty folder.
+    """Write an experiment to a new or empty folder, where it appears once it is complete.
 
     Raises:
         UserError: there is no such experiment, or the folder is not empty.
     """
-    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
-    from quorumlab.tasks.report.data_sets import export_tables
-
-    if target.exists() and (not target.is_dir() or any(target.iterdir())):
+    if not can_be_filled(target):
         raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
-        runs = ledger.runs_of(name)
-        config = readable_config(experiment)
-        results = collect_results(ledger, name)
-        (target / "ledger").mkdir(parents=True)
-        described = experiment.model_dump(mode="json")
-        described["config"] = config.model_dump(mode="json", exclude={"workspace"})
-        write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
-        write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
-        write_steps(
-            target / "steps.parquet",
-            partial(steps_in_parts, ledger, results.records),
-            results.records,
-        )
-        export_tables(place.folder, target, results.records)
-        for file in COPIED:
-            if (place.experiment(name) / file).is_file():
-                shutil.copyfile(place.experiment(name) / file, target / file)
-        kinds = OwnEntries.of(stored_model(config.model)).entries
-        kept = RunFiles(place.folder)
-        for run in (each for each in runs if each.has_result):
-            for own in kept.stored(run.run_key, run.horizon, run.attempt):
-                if not (descriptions(run.details) and own.name.startswith(f"{TABLES}/")):
-                    write_whole(target / "run_files" / run.run_key / own.name, own.read_bytes())
-        tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
-        for kind in track(tables, "ledger", console=console, transient=True):
-            path = target / "ledger" / f"{kind}.parquet"
-            has_parts = kind == "block" and len(kinds) > 1
-            _write_table(ledger, runs, tables[kind], path, split_digests=has_parts)
-    files = sorted(path for path in target.rglob("*") if path.is_file())
-    digests = {str(path.relative_to(target)): sha256_of_file(path) for path in files}
-    manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
-    write_whole(target / "manifest.json", json.dumps(manifest, indent=2))
+        with filling_whole(target, last=MANIFEST) as new:
+            _write_files(place, ledger, experiment, new, console)
+            files = sorted(path for path in new.rglob("*") if path.is_file())
+            digests = {str(path.relative_to(new)): sha256_of_file(path) for path in files}
+            manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
+            write_whole(new / MANIFEST, json.dumps(manifest, indent=2))
+            megabytes = sum(path.stat().st_size for path in files) / 1e6
     note_own_files(folder, [target])
-    megabytes = sum(path.stat().st_size for path in files) / 1e6
     console.print(f"{name}: {len(files)} files, {megabytes:,.1f} MB, in {target}", soft_wrap=True)
+
+
+def _write_files(
+    place: Workspace, ledger: Ledger, experiment: Experiment, target: Path, console: Console
+) -> None:
+    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+    from quorumlab.tasks.report.data_sets import export_tables
+
+    name = experiment.name
+    runs = ledger.runs_of(name)
+    config = readable_config(experiment)
+    results = collect_results(ledger, name)
+    (target / "ledger").mkdir(parents=True)
+    described = experiment.model_dump(mode="json")
+    described["config"] = config.model_dump(mode="json", exclude={"workspace"})
+    write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
+    write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
+    write_steps(
+        target / "steps.parquet",
+        partial(steps_in_parts, ledger, results.records),
+        results.records,
+    )
+    export_tables(place.folder, target, results.records)
+    for file in COPIED:
+        if (place.experiment(name) / file).is_file():
+            shutil.copyfile(place.experiment(name) / file, target / file)
+    kinds = OwnEntries.of(stored_model(config.model)).entries
+    kept = RunFiles(place.folder)
+    for run in (each for each in runs if each.has_result):
+        for own in kept.stored(run.run_key, run.horizon, run.attempt):
+            if not (descriptions(run.details) and own.name.startswith(f"{TABLES}/")):
+                write_whole(target / "run_files" / run.run_key / own.name, own.read_bytes())
+    tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
+    for kind in track(tables, "ledger", console=console, transient=True):
+        path = target / "ledger" / f"{kind}.parquet"
+        has_parts = kind == "block" and len(kinds) > 1
+        _write_table(ledger, runs, tables[kind], path, split_digests=has_parts)
 
 
 def _write_table(

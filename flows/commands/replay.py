@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import os
-import tempfile
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
@@ -18,6 +17,7 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
@@ -252,10 +252,10 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
     if not (last.outputs or tables) or not os.access(ledger.workspace, os.W_OK):
         return
     with (
-        tempfile.TemporaryDirectory(prefix="quorumlab-") as folder,
+        TemporaryFolder() as folder,
         delivering(ledger.workspace, Terminal(console).warn) as delivery,
     ):
-        files, sender = RunFiles(Path(folder)), (row.attempt, 0)
+        files, sender = RunFiles(folder), (row.attempt, 0)
         for part in parts_of(last):
             files.receive(part, sender)
         kept = files.keep(last, row.attempt, sender)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shlex
-import shutil
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import chdir, suppress
@@ -21,7 +20,8 @@ from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WOR
 from quorumlab.flows.archive.repeating import Agreement, Repetition, repeat, sample_of
 from quorumlab.flows.config.models import interpreter
 from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.errors import FileWriteError, UserError
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -102,17 +102,10 @@ def _unpack(archive: ZipFile, folder: Path) -> None:
     marks = {name: folder / UNPACKED / name for name in (MANIFEST, CHECKSUMS)}
     if all(path.is_file() and path.read_bytes() == archive.read(n) for n, path in marks.items()):
         return
-    if (is_there := folder.exists()) and (not folder.is_dir() or any(folder.iterdir())):
+    if not can_be_filled(folder):
         raise UserError(f"{folder} exists and is not empty. Choose another folder")
-    try:
-        container.unpack(archive, folder)
-    except BaseException as error:
-        shutil.rmtree(folder, ignore_errors=True)  # all in it is ours
-        if is_there:
-            folder.mkdir(exist_ok=True)
-        if isinstance(error, OSError):
-            raise FileWriteError(place=folder, reason=error.strerror) from error
-        raise
+    with filling_whole(folder, last=UNPACKED.parts[0]) as new:
+        container.unpack(archive, new)
 
 
 def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import tempfile
 from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
@@ -35,6 +34,7 @@ from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
@@ -109,8 +109,8 @@ def launch_study(
     Raises:
         UserError: before anything is started or written.
     """
-    with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
-        os.environ[TABLES_FOLDER] = tables  # workers inherit it
+    with TemporaryFolder() as tables:
+        os.environ[TABLES_FOLDER] = str(tables)  # workers inherit it
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
             config, plan, is_complete = _checked(config, points, may_ask=may_ask)
             job = submit(config, points, plan) if is_for_slurm(config) else None

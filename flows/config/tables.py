@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tempfile
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -19,6 +18,7 @@ from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
@@ -152,7 +152,7 @@ def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
             f"there is no file {file}, and no finished calibration {shown(name)} in the workspace",
             key=place,
         )
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
+    with TemporaryFolder() as temporary:
         # Read as any table, so that its values get the same types.
         file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")

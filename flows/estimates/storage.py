@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import secrets
-import tempfile
 import time
 from collections.abc import Mapping
 from contextlib import ExitStack
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.flows.estimates.trial import Trial
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.retention import size_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -35,7 +35,7 @@ def measure_storage(trials: Mapping[int, Trial]) -> dict[int, Stored]:
     """Return what a run of each point stores. Trials without segments are left out."""
     complete = {point: trial for point, trial in trials.items() if trial.segments}
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quorumlab-")))
+        folder = Path(stack.enter_context(TemporaryFolder()))
         ledger = Ledger(open_engine(folder / "ledger.db"), CheckpointFolder(folder / "checkpoints"))
         stack.callback(ledger.dispose)
         return {

@@ -31,6 +31,7 @@ from quorumlab.flows.services.processes import (
 )
 from quorumlab.sim_core.errors import PrefectUnreachable
 from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
+from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.text.messages import shortened, without_logins
 
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
@@ -306,7 +307,7 @@ def provide_database(database: Path) -> None:
         return
     with (
         suppress(OSError),  # another command was faster
-        tempfile.TemporaryDirectory(dir=database.parent, prefix=".prefect-") as folder,
+        TemporaryFolder(database.parent, HIDDEN) as folder,
     ):
-        copy = shutil.copyfile(template, Path(folder) / database.name)
+        copy = shutil.copyfile(template, folder / database.name)
         os.link(copy, database)

@@ -13,7 +13,6 @@ import secrets
 import shutil
 import signal
 import sys
-import tempfile
 import time
 import traceback
 from contextlib import suppress
@@ -23,6 +22,7 @@ from pathlib import Path
 import psutil
 
 from quorumlab.flows.services.processes import HOST, STOP_SECONDS, write_secret
+from quorumlab.sim_core.folders.temporary import SHORT, TemporaryFolder
 from quorumlab.sim_core.machine.operating_system import MIB, usable_memory_mb, usable_processors
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
 from quorumlab.tasks.execution.ray_calls import first_line, job_named
@@ -40,7 +40,6 @@ OBJECT_STORE_MB = 256
 START_SECONDS, WATCH_SECONDS, RETRY_SECONDS = 120.0, 1.0, 30.0
 FIRST_TRIES = 3
 """On a busy machine, Ray can miss its own time limits."""
-PREFIX = "quorumlab-"
 
 
 def keep_running(workspace: Path, port: int) -> None:
@@ -57,10 +56,11 @@ def keep_running(workspace: Path, port: int) -> None:
 
 def _run_once(workspace: Path, port: int) -> bool:
     """Run a head until it dies, and return whether it had started."""
-    parent = os.environ.get("RAY_TMPDIR") or folder_for_sockets(len(f"/{PREFIX}12345678"))
+    parent = os.environ.get("RAY_TMPDIR") or folder_for_sockets(len(f"/{SHORT}-123456-12345678"))
     Path(parent).mkdir(parents=True, exist_ok=True)
     ours, theirs = multiprocessing.Pipe()
-    with ours, tempfile.TemporaryDirectory(prefix=PREFIX, dir=parent) as folder:
+    with ours, TemporaryFolder(Path(parent), SHORT) as temporary:
+        folder = str(temporary)
         head = multiprocessing.get_context("fork").Process(
             target=_be_head, args=(SharedRay(workspace), port, folder, theirs)
         )

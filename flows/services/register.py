@@ -12,7 +12,6 @@ import sys
 from contextlib import redirect_stdout
 from io import StringIO
 from pathlib import Path
-from tempfile import NamedTemporaryFile
 from typing import Annotated, Any
 
 import typer
@@ -29,6 +28,7 @@ from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.project_deployments import project_deployments
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
@@ -131,9 +131,10 @@ def _schedules(entry: dict[str, Any]) -> str:
 
 
 def _deploy(text: str) -> None:
-    with NamedTemporaryFile("w", suffix=".yaml") as file:
-        print(text, file=file, flush=True)
-        _prefect("--no-prompt", "deploy", "--all", "--prefect-file", file.name)
+    with TemporaryFolder() as folder:
+        file = folder / "deployments.yaml"
+        file.write_text(f"{text}\n")
+        _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(file))
 
 
 def _warn(text: str) -> None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 import sqlite3
-import tempfile
 from collections.abc import Iterable
 from contextlib import closing
 from importlib.metadata import version
 from pathlib import Path
 
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.user_folders import cache_folder
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -25,7 +25,7 @@ def keep_as_template(database: Path, library: str, of_users: Iterable[str]) -> N
     template = kept_template(library)
     try:
         template.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=template.parent) as folder:
+        with TemporaryFolder(template.parent) as folder:
             new = Path(folder, template.name)
             with (
                 closing(sqlite3.connect(database)) as source,

@@ -1,20 +1,29 @@
-"""Tell the files that quorumlab wrote into an experiment's folder from those of the user."""
+"""Tell the files that quorumlab wrote into an experiment's folder from those of the user.
+
+A data set such as `tables/agents` has many files, and programs read whichever they find. So it is
+built in a temporary folder, and comes and goes by one renaming: it is complete or absent.
+"""
 
 from __future__ import annotations
 
+import errno
 import json
 import logging
 import os
 import re
+import shutil
 from collections.abc import Callable, Collection, Iterator
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
 
 from quorumlab.sim_core.compat.result_files import earlier_results
-from quorumlab.sim_core.folders.workspace import asking_before_writing
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.folders import temporary
+from quorumlab.sim_core.folders.workspace import UNFINISHED, asking_before_writing
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.machine.fault_points import fault_point
 
 LOG = logging.getLogger("quorumlab.experiment")
 RECORD = ".written"
@@ -27,12 +36,6 @@ KNOWN_BY_NAME = re.compile(
     r"|profiles/[0-9a-f]{12}/(time\.html|time\.txt|memory\.html|growth\.txt)"
 )
 """Records that quorumlab keeps beside the results."""
-UNFINISHED = re.compile(
-    r"\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
-    r"\.(?=.*[0-9_])(?=.*[a-z])[a-z0-9_]{8}"
-)
-"""Names of unfinished files of `write_whole`. With only letters or only digits at its end, it may be a
-user's file, such as `.config.yaml.template`."""
 FOR_PAPERS = ("plots/", "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"
@@ -65,6 +68,11 @@ class ResultFolder:
         if not self.folder.is_dir():
             return
         self._begin_record(self._hashes())  # an interrupted removal can then be repeated
+        for name in self._data_sets():
+            self._replace(name, None, lambda _: False, LOG.warning)
+        for path in self.folder.iterdir():
+            if temporary.NAME.fullmatch(path.name):  # from a kill, on whichever host
+                temporary.remove(path)
         for path in self.own_files():
             path.unlink(missing_ok=True)
         self._remove_empty(DATA_SETS, SUITES, DATA_DOCS)
@@ -76,9 +84,96 @@ class ResultFolder:
             if not path.is_symlink() and path.is_dir() and not any(path.iterdir()):
                 path.rmdir()
 
-    def keep_data_sets(self, files: Collection[Path]) -> None:
-        """Remove quorumlab's other files from the data sets, where they would count as rows."""
-        self.keep_only(DATA_SETS, files)
+    def withdraw(self, names: Collection[str]) -> None:
+        """Remove some files, unless the user has edited them."""
+        hashes = self._hashes()
+        self._begin_record(hashes)
+        for name in names:
+            with suppress(FileNotFoundError):  # another command was faster
+                if self._is_own(name, hashes):
+                    (self.folder / name).unlink()
+
+    @contextmanager
+    def new_data_set(self, name: str, warn: Callable[[str], None]) -> Iterator[Path]:
+        """Yield an empty folder that replaces a data set such as `tables/agents` if the block succeeds.
+
+        Raises:
+            FileWriteError: the disk is full, or the folder cannot be written.
+        """
+        try:
+            with self._temporary_folder() as place:
+                new = place / "new"
+                with asking_before_writing(lambda *_: True):  # recorded under their final names
+                    yield new
+                hashes, recorded = self._hashes(), {}
+                self._begin_record(hashes)
+                files = {f"{name}/{f.relative_to(new)}": f for f in new.rglob("*") if f.is_file()}
+                # These are the runs' own files, and large. `verify` looks after their content.
+                linked = {n for n in files.keys() & hashes if _is_same(self.folder / n, files[n])}
+                for file in files.keys() - linked:
+                    sha256 = sha256_of_file(files[file])
+                    if hashes.get(file, [])[-1:] != [sha256]:
+                        recorded[file] = sha256
+                self._note(recorded)
+                self._replace(name, new, lambda file: file in hashes or file in files, warn, linked)
+        except OSError as error:
+            raise FileWriteError(place=self.folder / name, reason=error.strerror) from error
+
+    def keep_data_sets(self, kept: Collection[str], warn: Callable[[str], None]) -> None:
+        """Remove quorumlab's other data sets.
+
+        Raises:
+            FileWriteError: the folder cannot be written.
+        """
+        try:
+            for name in self._data_sets().difference(kept):
+                self._replace(name, None, self._hashes().__contains__, warn)
+        except OSError as error:
+            raise FileWriteError(place=self.folder / DATA_SETS, reason=error.strerror) from error
+
+    def _data_sets(self) -> set[str]:
+        """Return the data sets that have a file which quorumlab has written, and are behind no link."""
+        if not (self.folder / DATA_SETS).is_dir():
+            return set()
+        written = self._hashes().keys() & self._names()
+        found = (re.match(f"({DATA_SETS}[^/]+)/", name) for name in written)
+        return {match[1] for match in found if match}
+
+    def _temporary_folder(self) -> temporary.TemporaryFolder:
+        """Return a folder on the disk of the data sets. A link may lead to another one."""
+        inner = self.folder / DATA_SETS
+        parent = inner if inner.is_symlink() else self.folder
+        return temporary.TemporaryFolder(parent, temporary.HIDDEN)
+
+    def _replace(
+        self,
+        name: str,
+        new: Path | None,
+        would_be_rows: Callable[[str], bool],
+        warn: Callable[[str], None],
+        linked: Collection[str] = (),
+    ) -> None:
+        """Put a new folder in place of a data set, or only remove it.
+
+        The user's files in it first move to the experiment's folder, where a kill leaves them
+        unharmed. They move back, unless they `would_be_rows`, as an edited file of ours would.
+        """
+        hashes, old, moved = self._hashes(), self.folder / name, {}
+        if old.is_symlink() or old.is_file():
+            warn(_is_kept(name, old.rename(_free_name(old))))
+        for file in list(self._names(name)):
+            with suppress(FileNotFoundError):  # another command has just replaced it
+                if file not in linked and self._is_in_the_way(file, hashes):
+                    outside = _free_name(self.folder / Path(file).name)
+                    moved[file] = shutil.move(self.folder / file, outside)
+        with self._temporary_folder() as place:
+            _exchange(old, new, place)
+        for file, kept in moved.items():
+            if would_be_rows(file) or os.path.lexists(self.folder / file):
+                warn(_is_kept(file, kept))
+            else:
+                (self.folder / file).parent.mkdir(parents=True, exist_ok=True)
+                shutil.move(kept, self.folder / file)
 
     def keep_only(self, folder: str, files: Collection[Path]) -> None:
         """Remove quorumlab's other files from an inner folder, whose name ends with a slash."""
@@ -110,8 +205,9 @@ class ResultFolder:
         hashes = self._hashes()
         return sorted(name for name in self._names() if not self._is_own(name, hashes))
 
-    def _names(self) -> Iterator[str]:
-        for parent, folders, files in os.walk(self.folder):
+    def _names(self, below: str = "") -> Iterator[str]:
+        for parent, folders, files in os.walk(self.folder / below):
+            folders[:] = [name for name in folders if not temporary.NAME.fullmatch(name)]
             links = [name for name in folders if Path(parent, name).is_symlink()]
             names = (os.path.relpath(Path(parent, name), self.folder) for name in (*files, *links))
             yield from (name for name in names if name != RECORD)
@@ -159,9 +255,7 @@ class ResultFolder:
         if self._is_in_the_way(name, hashes):
             if is_as_before and name.startswith(FOR_PAPERS):
                 return False
-            outside = self.folder / path.name if name.startswith(DATA_SETS) else path
-            kept = path.rename(_free_name(outside))
-            warn(f"{name} was not as quorumlab wrote it, and is written anew. Yours is now {kept}")
+            warn(_is_kept(name, path.rename(_free_name(path))))
         if not is_as_before:
             self._note({name: sha256})
             hashes.setdefault(name, []).append(sha256)
@@ -174,6 +268,35 @@ class ResultFolder:
         found = sha256_of_file(path)
         # Another command may have written it since `hashes` were read.
         return found not in hashes.get(name, ()) and found not in self._hashes().get(name, ())
+
+
+def _exchange(folder: Path, new: Path | None, waste: Path) -> None:
+    """Move a folder into `waste`, and a new one into its place."""
+    folder.parent.mkdir(exist_ok=True)
+    for number in count():
+        with suppress(FileNotFoundError):
+            folder.rename(waste / str(number))
+        fault_point("write.exchange")
+        if new is None:
+            return
+        try:
+            new.rename(folder)
+        except OSError as error:
+            if error.errno not in (errno.ENOTEMPTY, errno.EEXIST):  # from another command
+                raise
+        else:
+            return
+
+
+def _is_same(path: Path, other: Path) -> bool:
+    try:
+        return path.samefile(other)
+    except FileNotFoundError:
+        return False
+
+
+def _is_kept(name: str, kept: Path) -> str:
+    return f"{name} was not as quorumlab wrote it, and is written anew. Yours is now {kept}"
 
 
 def _free_name(path: Path) -> Path:

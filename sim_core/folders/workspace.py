@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -17,8 +18,16 @@ from pydantic import ValidationError
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.text.messages import describe_validation
 
+UNFINISHED = re.compile(
+    r"(.*/)?\.quorumlab-[a-z0-9_]{8}\.unfinished"
+    r"|\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
+    r"\.(?=.*[0-9_])(?=.*[a-z])[a-z0-9_]{8}"
+)
+"""The path of a file while `write_whole` writes it, and some names that it had up to release 0.5.0. If one
+of those has only letters or only digits at its end, it may be a user's, such as `.config.yaml.template`."""
 _MAY_WRITE: ContextVar[Callable[[Path, Path], bool]] = ContextVar(
     "may_write", default=lambda *_: True
 )
@@ -157,18 +166,14 @@ def write_whole(path: Path, content: str | bytes) -> None:
 
 
 def link_whole(path: Path, source: Path) -> None:
-    """Give a file a second name, as `write_whole` would. Where there are no hard links, copy it.
+    """Give a file a second name that is still free. Where there are no hard links, copy it.
 
     Raises:
         FileWriteError: the disk is full or broken, or the folder cannot be written.
     """
-    if path.exists() and path.samefile(source):
-        return
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        if _MAY_WRITE.get()(source, path):
-            path.unlink(missing_ok=True)
-            path.hardlink_to(source)
+        path.hardlink_to(source)
     except OSError:
         write_whole(path, source.read_bytes())
 
@@ -182,10 +187,11 @@ def writing_whole(path: Path) -> Iterator[BinaryIO]:
     """
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        descriptor, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+        descriptor, temporary = tempfile.mkstemp(".unfinished", ".quorumlab-", path.parent)
         try:
             with os.fdopen(descriptor, "wb") as file:
                 yield file
+            fault_point("write.file")
             Path(temporary).chmod(0o644)
             if _MAY_WRITE.get()(Path(temporary), path):
                 Path(temporary).replace(path)

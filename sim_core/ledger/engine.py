@@ -6,7 +6,6 @@ import logging
 import os
 import shutil
 import sqlite3
-import tempfile
 import time
 import weakref
 from collections.abc import Iterator
@@ -28,6 +27,7 @@ from quorumlab.sim_core.errors import (
     LedgerUnreadable,
     WorkspaceError,
 )
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.row_checks import read_json
@@ -146,9 +146,10 @@ def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
 
 def _upgraded_copy(path: Path, settings: SqliteLedger) -> Engine:
     """Return an engine that reads a temporary, upgraded copy of a read-only ledger."""
-    copy = Path(tempfile.mkdtemp(prefix="quorumlab-")) / path.name
+    folder = TemporaryFolder()
+    copy = folder.path / path.name
     reader = _sqlite_engine(path, settings, read_from=copy)
-    weakref.finalize(reader, shutil.rmtree, copy.parent, ignore_errors=True)
+    weakref.finalize(reader, folder.__exit__)  # which also keeps the folder until then
     copy_database(path, copy)
     copy.chmod(0o600)
     writer = _sqlite_engine(copy, settings)

@@ -10,8 +10,6 @@ from __future__ import annotations
 import logging
 import os
 import resource
-import shutil
-import tempfile
 from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from multiprocessing.connection import Client, Connection
@@ -19,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceLost
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.executor import WORKER_ENVIRONMENT
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets
@@ -45,12 +44,12 @@ class RayLink:
         allowed, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         if 0 <= allowed < OPEN_FILES:
             resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, most), most))
-        self._folder = Path(tempfile.mkdtemp(prefix="quorumlab-", dir=folder_for_sockets()))
-        self.offer = self._folder / OFFER
+        self._folder = TemporaryFolder(Path(folder_for_sockets()))
+        self.offer = self._folder.path / OFFER
         """The socket at which workers get this command's environment."""
         self._child = ChildProcess(
             PROGRAM,
-            str(self._folder),
+            str(self._folder.path),
             name,
             environment={**DEFAULTS, **environment},
             on_line=lambda line: LOG.info("Ray: %s", line),
@@ -122,7 +121,7 @@ class RayLink:
         self._child.hang_up()
         self._child.wait(LEAVE_SECONDS)
         self._child.close()
-        shutil.rmtree(self._folder, ignore_errors=True)
+        self._folder.close()
 
     @contextmanager
     def _calling(self, *request: Any) -> Iterator[Connection]:

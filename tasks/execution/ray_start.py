@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import secrets
 import socket
-import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
@@ -13,6 +12,7 @@ from pathlib import Path
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.config.experiment import NO_RAY_CLIENT
 from quorumlab.sim_core.errors import ExecutorStartError, RayUnreachable, UserError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.machine.operating_system import MIB, usable_processors
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.tasks.execution.command_environment import for_a_cluster, for_this_machine
@@ -104,7 +104,7 @@ def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayL
         raise UserError(f"RAY_ADDRESS: {NO_RAY_CLIENT}")
     find_token()
     with closing(RayLink(os.environ, name)) as link:
-        with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
+        with TemporaryFolder() as temporary:
             packed = Path(temporary, PACKED)
             packed.mkdir()
             (packed / "__init__.py").touch()

@@ -5,12 +5,12 @@ A run records a short hash of everything that quorumlab writes to it. All else i
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from textwrap import wrap
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
@@ -194,7 +194,7 @@ def _copy_note(client: MlflowClient, note: str, successor: str, present: str) ->
 def _copy_files(client: MlflowClient, added: Additions, successor: str) -> bool:
     present = dict(_files(client, successor)) if added.files else {}
     for path in added.files.keys() - present.keys():
-        with tempfile.TemporaryDirectory() as folder:
-            file = client.download_artifacts(added.run.info.run_id, path, folder)
+        with TemporaryFolder() as folder:
+            file = client.download_artifacts(added.run.info.run_id, path, str(folder))
             client.log_artifact(successor, file, path.rpartition("/")[0] or None)
     return all(present.get(path, size) == size for path, size in added.files.items())

@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.folders.result_folder import DATA_DOCS
+from quorumlab.sim_core.folders.temporary import HIDDEN
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -271,7 +272,7 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
 
 def _uploaded(folder: Path) -> list[Path]:
     """Return an experiment's folder, or its parts without the large ones: tables of runs and Data Docs."""
-    large = folder / TABLES, folder / DATA_DOCS
+    large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]  # or unfinished
     if not any(map(Path.is_dir, large)):
         return [folder]
     return [part for part in folder.iterdir() if part not in large]

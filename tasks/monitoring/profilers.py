@@ -18,10 +18,10 @@ from dataclasses import replace
 from importlib.util import find_spec
 from itertools import groupby
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from quorumlab.sim_core.config import ProfileKind
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
@@ -88,7 +88,7 @@ def profile_memory(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
     """Yield the items of a run, and memray's flame graph of the memory at its peak."""
     import memray
 
-    with TemporaryDirectory(prefix="quorumlab-") as folder:
+    with TemporaryFolder() as folder:
         record, page = Path(folder, "memory.bin"), Path(folder, "memory.html")
         with memray.Tracker(record):
             yield from items

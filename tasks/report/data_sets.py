@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
 from urllib.parse import quote
@@ -14,6 +14,7 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import Part, RunTables, table_names
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.records.arrow import as_parquet
 from quorumlab.sim_core.records.stored import TABLES, table_file
@@ -26,24 +27,36 @@ MAX_ROWS, LEAST_ROWS = 250_000, 250
 """Rows of a file that replicates share, and how many each counts as at least. That bounds the memory."""
 
 
-def write_data_sets(workspace: Path, folder: Path, records: Sequence[RunRecord]) -> list[Path]:
+def write_data_sets(
+    workspace: Path, folder: Path, records: Sequence[RunRecord], warn: Callable[[str], None]
+) -> list[Path]:
     """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
 
     A table with a file of its own is linked, unless its types differ from the others'. The small tables
     of consecutive replicates share a file, which is named after the first.
     """
-    names, files = table_names(r for r in records if r.state == State.FINISHED), []
-    for name in names:
-        tables = RunTables(workspace, records, name)
-        places = _folders_of_points(tables)
-        for parts in _by_file(tables.parts):
-            first = parts[0]
-            point = folder / TABLES / for_file(name, names) / places[first.run.label]
-            files.append(file := point / f"{first.run.replicate:05d}.parquet")
-            if len(parts) == 1 and _has_own_file(first) and tables.is_common(first):
-                link_whole(file, first.file.path)
-            else:
-                write_whole(file, as_parquet(pa.concat_tables(map(tables.read, parts))))
+    names = table_names(r for r in records if r.state == State.FINISHED)
+    data_sets = {name: f"{TABLES}/{for_file(name, names)}" for name in names}
+    results, files = ResultFolder(folder), list[Path]()
+    results.keep_data_sets(data_sets.values(), warn)
+    for name, data_set in data_sets.items():
+        with results.new_data_set(data_set, warn) as new:
+            written = _write_data_set(RunTables(workspace, records, name), new)
+        files += [folder / data_set / file for file in written]
+    return files
+
+
+def _write_data_set(tables: RunTables, folder: Path) -> list[Path]:
+    """Write the files of one table into a new folder, and return their paths within it."""
+    places, files = _folders_of_points(tables), []
+    for parts in _by_file(tables.parts):
+        first = parts[0]
+        file = places[first.run.label] / f"{first.run.replicate:05d}.parquet"
+        if len(parts) == 1 and _has_own_file(first) and tables.is_common(first):
+            link_whole(folder / file, first.file.path)
+        else:
+            write_whole(folder / file, as_parquet(pa.concat_tables(map(tables.read, parts))))
+        files.append(file)
     return files
 
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from quorumlab.sim_core.config.validation import OPERATORS
 from quorumlab.sim_core.folders.result_folder import DATA_DOCS, ResultFolder
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.validation_report import SuiteResult
 from quorumlab.tasks.validation.library import imported_quietly, new_context
@@ -25,10 +25,12 @@ STAND_INS = {ord(character): 0xFDD0 + n for n, character in enumerate(MARKUP)}
 def write_data_docs(folder: Path, experiment: str, suites: Sequence[SuiteResult]) -> Path:
     """Write the pages into an experiment's folder, in place of earlier ones. Return the first page."""
     folder.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory() as built, ResultFolder(folder).recording():
-        _build(built, experiment, suites)
+    with TemporaryFolder() as built, ResultFolder(folder).recording():
+        _build(str(built), experiment, suites)
         ResultFolder(folder).keep_only(DATA_DOCS, ())
-        for file in filter(Path.is_file, Path(built).rglob("*")):
+        files = filter(Path.is_file, built.rglob("*"))
+        # The first page comes last, so that all its links work once it is there.
+        for file in sorted(files, key=lambda file: file == built / "index.html"):
             content = file.read_bytes()
             if file.suffix == ".html":
                 content = _with_entities(content.decode()).encode()

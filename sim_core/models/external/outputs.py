@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.folders.temporary import remove
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
@@ -29,7 +30,6 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
 from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs, own_tracking
-from quorumlab.sim_core.versions.copies import remove
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Record, Use

@@ -116,7 +116,7 @@ files:
 
   traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
-  traffic/tables.py: 9f0f88bf0575b30b12c9d01191dd8f76
+  traffic/tables.py: 6d8688998f5d4ecc6f05123d601fa526
 
   traffic/user_table.py: f43766e3bd0aa48dcabae5ff7099d746
 

@@ -11,7 +11,6 @@ import glob
 import gzip
 import math
 import re
-import tempfile
 import zipfile
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -24,6 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.delimited import (
     FALLBACK_ENCODING,
     SEPARATORS,
@@ -220,7 +220,7 @@ def open_table(
     """
     import duckdb
 
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+    with TemporaryFolder() as folder:
         try:
             paths = files_of(path)
             found = {each: head for each in paths if (head := _head(each))}
@@ -233,7 +233,7 @@ def open_table(
         )
         try:
             connection.execute("SET temp_directory = ''")
-            connection.execute("SET allowed_directories = ?", [[folder]])
+            connection.execute("SET allowed_directories = ?", [[str(folder)]])
             allowed = [name for each in paths for name in (str(each), glob.escape(str(each)))]
             connection.execute("SET allowed_paths = ?", [allowed])
             connection.execute("SET TimeZone = 'UTC'")
@@ -242,7 +242,7 @@ def open_table(
             try:
                 n_bytes = sum(_text_bytes(each, head) for each, head in found.items())
                 every = 1 if max_mb is None else max(1, math.ceil(n_bytes / max_mb / 1e6))
-                yield _read(connection, path, found, known, Path(folder), every)
+                yield _read(connection, path, found, known, folder, every)
             except duckdb.Error as error:
                 raise DataError(f"{path} cannot be read as a table: {_reason(error)}") from error
         finally:

@@ -7,6 +7,7 @@ import pytest
 
 from quorumlab.sim_core.folders.result_folder import RECORD, ResultFolder
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.machine import fault_points
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 
 
@@ -68,6 +69,58 @@ def test_targets_of_links_are_not_touched(tmp_path):
     ResultFolder(folder).remove()
     assert ResultFolder(folder).other_files() == ["plots", "report.edited.html"]
     assert texts(thesis) == {"a.png": "1", "report.html": "1"}
+
+
+def data_set(folder, files):
+    warnings = []
+    with ResultFolder(folder).new_data_set("tables/a", warnings.append) as new:
+        for name, text in files.items():
+            write_whole(new / name, text)
+    return warnings
+
+
+def test_new_data_set_keeps_added_files_and_puts_edited_ones_aside(tmp_path):
+    data_set(tmp_path, {"p/0.parquet": "1", "p/1.parquet": "1", "q/2.parquet": "1"})
+    write_whole(tmp_path / "tables/a/p/1.parquet", "edited")
+    write_whole(tmp_path / "tables/a/q/notes.txt", "mine")
+    assert len(data_set(tmp_path, {"p/0.parquet": "2"})) == 1
+    assert texts(tmp_path / "tables") == {"0.parquet": "2", "notes.txt": "mine"}
+    ResultFolder(tmp_path).remove()
+    assert ResultFolder(tmp_path).other_files() == ["1.edited.parquet", "tables/a/q/notes.txt"]
+    assert texts(tmp_path) == {"1.edited.parquet": "edited", "notes.txt": "mine"}
+
+
+@pytest.mark.parametrize("kind", ["file", "link"])
+def test_what_has_the_name_of_a_data_set_is_kept(tmp_path, kind):
+    write_whole(tmp_path / "thesis/0.parquet", "mine")
+    (tmp_path / "e/tables").mkdir(parents=True)
+    if kind == "file":
+        (tmp_path / "e/tables/a").write_text("mine")
+    else:
+        (tmp_path / "e/tables/a").symlink_to(tmp_path / "thesis")
+    assert len(data_set(tmp_path / "e", {"0.parquet": "1"})) == 1
+    assert (tmp_path / "e/tables/a.edited").exists()
+    assert texts(tmp_path / "thesis") == {"0.parquet": "mine"}
+
+
+def test_data_set_is_written_where_a_link_for_all_tables_leads(tmp_path):
+    for name in ("e", "scratch"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "e/tables").symlink_to(tmp_path / "scratch")
+    assert data_set(tmp_path / "e", {"0.parquet": "1", "1.parquet": "1"}) == []
+    assert data_set(tmp_path / "e", {"0.parquet": "2"}) == []
+    assert texts(tmp_path / "scratch") == {"0.parquet": "2"}
+
+
+def test_two_commands_can_replace_a_data_set_at_once(tmp_path, monkeypatch):
+    def other_command(point):
+        if point == "write.exchange":
+            fault_points.actions.clear()
+            assert data_set(tmp_path, {"1.parquet": "other"}) == []
+
+    monkeypatch.setattr(fault_points, "actions", [other_command])
+    assert data_set(tmp_path, {"0.parquet": "ours"}) == []
+    assert texts(tmp_path) == {"0.parquet": "ours"}
 
 
 def test_file_of_another_command_is_not_taken_for_an_edit(tmp_path):

@@ -12,6 +12,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from ..position import POSITION
 from ..protocol import Unusable, Values
 from .arguments import EMPTY, converted
 
@@ -27,7 +28,8 @@ def describe_app(main: Any) -> Values:
     def keys(config: Any) -> Values:
         return _signature(sys.modules["omegaconf"].OmegaConf.to_container(config))
 
-    with tempfile.TemporaryDirectory() as folder:
+    # The engine removes this process's own folder, also after a kill.
+    with tempfile.TemporaryDirectory(dir=os.environ.get(POSITION)) as folder:
         quiet = ["hydra/job_logging=none", "hydra/hydra_logging=none", "++hydra.job.chdir=false"]
         try:
             found: Values = _launch(main, keys, [f"hydra.run.dir={_value(folder)}", *quiet])
