@@ -15,7 +15,8 @@ from itertools import count
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.hashing import content_hash, sha256_of_file
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
@@ -66,6 +67,15 @@ class RunFiles:
     def __init__(self, workspace: Path) -> None:
         self.folder = workspace / "run_files"
         self.small = SmallFiles(self.folder)
+        self._workspace = Workspace(workspace)
+
+    def _can_pack(self) -> bool:
+        """Return whether new files may join the small ones. Those that are there can always be read.
+
+        With PostgreSQL, several hosts write to a workspace. Some shared disks keep locks to each
+        host, and SQLite would then lose files.
+        """
+        return not self._workspace.ledger_settings.is_file()
 
     def of(self, run_key: str, horizon: int, attempt: int = 1) -> Path:
         """Return the folder of a result."""
@@ -109,6 +119,7 @@ class RunFiles:
         _expect_inside(segment.files)
         return (
             not (segment.outputs or segment.large_files)
+            and self._can_pack()
             and sum(map(len, segment.files.values())) <= MAX_BYTES
             and all(name.isprintable() for name in segment.files)
             and not self.of(segment.run_key, segment.next_step, attempt).exists()
@@ -128,7 +139,7 @@ class RunFiles:
         arriving = self._arriving(segment.run_key, *sender)
         _expect_inside([*segment.files, *segment.large_files])
         tables = {name: each for name, each in segment.files.items() if name.startswith(TABLES)}
-        packed = tables if sum(map(len, tables.values())) <= MAX_BYTES else {}
+        packed = tables if self._can_pack() and sum(map(len, tables.values())) <= MAX_BYTES else {}
         if packed or self.small.names(folder.name):
             self.small.put({folder.name: packed})
         try:
@@ -198,7 +209,7 @@ class RunFiles:
         folder, files = self.of(run_key, horizon, attempt), self.stored(run_key, horizon, attempt)
         packed = {file.name: file.read_bytes() for file in files if not file.path.is_file()}
         if packed and not os.access(self.folder, os.W_OK):
-            folder = Path(tempfile.mkdtemp(dir=_for_this_process().name))
+            folder = Path(tempfile.mkdtemp(dir=_for_this_process().path))
         if packed and not (folder / RECORD).exists():
             _record(folder, {n: hashlib.sha256(each).hexdigest() for n, each in packed.items()})
         for name, content in packed.items():
@@ -243,8 +254,8 @@ class RunFiles:
 
 
 @cache
-def _for_this_process() -> tempfile.TemporaryDirectory[str]:
-    return tempfile.TemporaryDirectory(prefix="quorumlab-files-")
+def _for_this_process() -> TemporaryFolder:
+    return TemporaryFolder()
 
 
 def _expect_inside(names: Iterable[str]) -> None:

@@ -1,6 +1,7 @@
 """The small files of all runs in one SQLite file. A folder for each would cost more than a short run.
 
 A file is known by its run's folder and its name there, also if that folder does not exist.
+A workspace with a PostgreSQL ledger adds no files here, but may have some from release 0.5.0.
 """
 
 from __future__ import annotations

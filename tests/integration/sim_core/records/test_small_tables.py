@@ -6,6 +6,7 @@ import pandas as pd
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.runs.run_files import RunFiles
 from tests.support.commands.inline import call, own_environment
 from tests.support.commands.projects import ran, shared_project
 
@@ -25,9 +26,9 @@ def _project(tmp_path_factory):
         yield
 
 
-def sweep(*seeds):
+def sweep(*seeds, more=()):
     keys = f"experiment.seeds={list(seeds)}", f"experiment.replicates={len(seeds)}"
-    ran("--model", "m.py:run", "check_seed=false", "output.tables=true", *keys, name="e")
+    ran("--model", "m.py:run", "check_seed=false", "output.tables=true", *keys, *more, name="e")
     return quorumlab.load("e")
 
 
@@ -42,6 +43,26 @@ def test_extension_has_each_row_once_and_links_a_large_table():
     assert call("clean", "e", "--yes").code == 0
     assert list(SMALL.parent.iterdir()) == [SMALL]
     assert b"a private line" not in SMALL.read_bytes()
+
+
+@pytest.mark.parametrize("is_of_earlier_release", [False, True])
+def test_hosts_that_share_postgresql_share_no_sqlite_file(postgres, is_of_earlier_release):
+    ledger = "ledger=postgresql", f"ledger.url='{postgres.create()}'"
+    with pytest.MonkeyPatch.context() as patch:
+        if is_of_earlier_release:  # 0.5.0 packed files with either ledger
+            patch.setattr(RunFiles, "_can_pack", lambda _: True)
+        sweep(1, 2, more=ledger)
+    assert SMALL.exists() == is_of_earlier_release
+    before = SMALL.read_bytes() if is_of_earlier_release else None
+    found = sweep(1, 2, 3, 4, more=ledger)
+    assert (SMALL.read_bytes() if SMALL.exists() else None) == before
+    expected = [1, 1, 2, 2, *[3] * 20_000, 4, 4]
+    assert found.table("rows")["of"].tolist() == pd.read_parquet(ROWS)["of"].tolist() == expected
+    printed = {found.files(run)["printed.txt"].read_text() for run in found.runs["run_id"]}
+    assert printed == {"a private line\n"}
+    assert call("verify").code == 0
+    assert call("clean", "e", "--yes").code == 0
+    assert not any(b"private" in f.read_bytes() for f in SMALL.parent.rglob("*") if f.is_file())
 
 
 def test_advice_for_a_damaged_file_restores_the_tables():
