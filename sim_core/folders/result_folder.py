@@ -165,7 +165,8 @@ class ResultFolder:
             with suppress(FileNotFoundError):  # another command has just replaced it
                 if file not in linked and self._is_in_the_way(file, hashes):
                     outside = _free_name(self.folder / Path(file).name)
-                    moved[file] = shutil.move(self.folder / file, outside)
+                    shutil.move(self.folder / file, outside)
+                    moved[file] = outside
         with self._temporary_folder() as place:
             _exchange(old, new, place)
         for file, kept in moved.items():

@@ -126,7 +126,7 @@ class RayLink:
     @contextmanager
     def _calling(self, *request: Any) -> Iterator[Connection]:
         try:
-            with Client(str(self._folder / CALLS)) as call:
+            with Client(str(self._folder.path / CALLS)) as call:
                 call.send(request)
                 del request
                 yield call

@@ -27,6 +27,7 @@ DRIVER_DIES = [
     "checkpoint.rename:3",
     "commit.after:3",
     "write.begin:1",
+    "write.file:6",
     "commit.rows:3",
     "publish.begin:1",
     "publish.created:1",
