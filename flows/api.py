@@ -63,7 +63,7 @@ def run(
         overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
             `"parameters.a=1,2"` is a sweep; it needs no `-m`.
         points: Overrides of each point, by its label; by default those of the study.
-        model: A function or class, imported or defined in a notebook's cells. Or a text as for
+        model: A function or class, imported or defined in this script or notebook. Or a text as for
             `--model`: `"wolves.py:WolfSheep"`.
         parameters: The model's arguments by name. A list, a range or a one-dimensional array is
             swept. A data frame has a row for each point. With this argument, `pd.DataFrame(results)`
@@ -98,8 +98,11 @@ def run(
             raise ConfigurationError(
                 f"points[{label!r}]: expected a list of overrides, such as [{own!r}]"
             )
-    words, rows = arguments.resolved(str(word) for own in (points or {}).values() for word in own)
-    config, found = compose_study(words, multirun=True, points=points, given=rows)
+    with arguments:
+        words, rows = arguments.resolved(
+            str(word) for own in (points or {}).values() for word in own
+        )
+        config, found = compose_study(words, multirun=True, points=points, given=rows)
     return _results(
         config,
         found,
@@ -159,11 +162,12 @@ def optimise(
     settings = {"replicates": replicates, "steps": steps, "name": name}
     arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
     factors = arguments.full_keys(factors)
-    words, fixed = arguments.for_search(factors)
-    words += _section(
-        "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
-    )
-    config = compose_optimisation(words, given=fixed)
+    with arguments:
+        words, fixed = arguments.for_search(factors)
+        words += _section(
+            "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
+        )
+        config = compose_optimisation(words, given=fixed)
     return _results(config, [], arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure)
 
 
@@ -220,8 +224,8 @@ def calibrate(
     settings = {"replicates": replicates, "steps": steps, "name": name}
     arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
     factors = arguments.full_keys(factors)
-    words, fixed = arguments.for_search(factors)
-    with TemporaryFolder() as folder:
+    with arguments, TemporaryFolder() as folder:
+        words, fixed = arguments.for_search(factors)
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
         if data is not None and not isinstance(data, Path | str):
             data.to_csv(str(file), index=data.index.name is not None)

@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import operator
-import sys
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from quorumlab.flows.config.given import Given
-from quorumlab.flows.config.imported.sources import file_of
-from quorumlab.flows.config.model_objects import model_overrides
-from quorumlab.flows.config.overrides import as_name, choices_of, override_value
+from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.load_results import chosen_workspace
-from quorumlab.flows.notebook.kernel import is_in_kernel
-from quorumlab.flows.notebook.lost_changes import lost_changes
-from quorumlab.flows.notebook.model_file import model_file, present_cells
+from quorumlab.flows.notebook.kernel import is_in_cells
+from quorumlab.flows.notebook.ways import Place, way_to_the_runs
 from quorumlab.flows.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
@@ -28,7 +25,7 @@ from quorumlab.sim_core.models.external.settings import ExternalExperiment
 from quorumlab.sim_core.models.external.worker.calling.arguments import parameters_of
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.runs.derived import overlap
-from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.sim_core.text.messages import shortened
 
 SWEEP_FLAGS = ("-m", "--multirun")
 KEYS = {
@@ -36,15 +33,15 @@ KEYS = {
     "steps": "simulation.steps",
     "name": "experiment.name",
 }
-NEW_GENERATORS = (
-    "The model reads a random generator of the notebook: {}. Each run gets a new one, made from its "
-    "own seed. To repeat a run by hand, make the generator inside the model from a parameter `seed`."
-)
 
 
 @dataclass
 class Arguments:
-    """What the three functions have in common."""
+    """What the three functions have in common.
+
+    Resolve and compose them in one `with` block. It keeps a written model in its place until its
+    version is stored.
+    """
 
     overrides: Sequence[str]
     model: Any
@@ -54,6 +51,7 @@ class Arguments:
     workspace: Path | str | None
     orchestrator: str | None
     warnings: list[str] = field(default_factory=list)
+    _files: ExitStack = field(default_factory=ExitStack)
 
     def __post_init__(self) -> None:
         if wrong := [word for word in self.overrides if not isinstance(word, str)]:
@@ -61,6 +59,12 @@ class Arguments:
                 f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
                 "Pass a model as model=..., and a dictionary as parameters=..."
             )
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: Any) -> None:
+        self._files.__exit__(*error)
 
     def full_keys(self, factors: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
         """Return factors in which a plain name stands for a parameter of the user's model."""
@@ -78,7 +82,7 @@ class Arguments:
     def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Given]]]:
         """Return the overrides and the given values of each point. `others` set further keys.
 
-        A model from cells is written to its file.
+        A model from cells or a script is written to its file.
 
         Raises:
             UserError: an argument cannot be used, or a setting is given twice.
@@ -99,7 +103,7 @@ class Arguments:
         rows = parameters.rows(is_exact=callable(self.model))
         _expect_once([*words, *rows[0]], [*self.overrides, *others])
         of_model = self._model_overrides(parameters)
-        if self.settings["name"] is not None and is_in_kernel():
+        if self.settings["name"] is not None and is_in_cells():
             words.append("experiment.keep_old=true")  # a cell is edited and run again
         own = [word for word in self.overrides if word not in SWEEP_FLAGS]
         return [*self._orchestrator(), *of_model, *words, *own, *self._workspace()], rows
@@ -131,26 +135,23 @@ class Arguments:
 
     def _model_overrides(self, parameters: Parameters) -> list[str]:
         """Return the overrides that name the model, and what makes objects of stored texts."""
-        model, makers = self.model, dict.fromkeys(parameters.literals, LITERAL)
-        _expect_python(model, [*makers, *parameters.choices])
-        is_carried = _is_from_main(model) and (
-            bool(parameters.choices) or not file_of(sys.modules["__main__"]).endswith(".py")
-        )
-        words = [] if is_carried else model_overrides(model)
-        imported = [] if _is_from_main(model) else [getattr(model, "__module__", "")]
-        if is_carried or parameters.choices:
-            file = model_file(_title_of(model), model if is_carried else None, parameters.choices)
-            file.write()
-            makers |= file.lookups
-            imported += file.modules
-            words = words or model_overrides(model, f"{file.path}:{file.model}" * is_carried)
-            if file.generators:
-                self.warnings.append(NEW_GENERATORS.format(listed(file.generators)))
+        makers = dict.fromkeys(parameters.literals, LITERAL)
+        _expect_python(self.model, [*makers, *parameters.choices])
         given = [] if parameters.is_table else (self.parameters or {}).values()
         passed = [v for each in given for v in (each, *(each if type(each) is list else ()))]
-        modules = filter(None, map(sys.modules.get, imported))
-        self.warnings += lost_changes(present_cells(), modules, passed)
-        return [*words, *(f"classes.{name}={override_value(at)}" for name, at in makers.items())]
+        way = way_to_the_runs(self.model, parameters.choices, passed, self._place(), self._files)
+        self.warnings += way.warnings
+        makers |= way.lookups
+        return [
+            *way.overrides,
+            *(f"classes.{name}={override_value(at)}" for name, at in makers.items()),
+        ]
+
+    def _place(self) -> Place:
+        """Return where the results will be, as far as the arguments say."""
+        values = {key_of(word): word.partition("=")[2].strip("'\"") for word in self.overrides}
+        workspace = chosen_workspace(self.workspace or values.get("workspace"))
+        return Place(workspace, str(self.settings["name"] or values.get(KEYS["name"], "")))
 
 
 def _setting(name: str, value: Any) -> str:
@@ -188,14 +189,3 @@ def _expect_python(model: Any, names: Sequence[str]) -> None:
 def _has_number_as_default(model: Any, name: str) -> bool:
     parameter = parameters_of(model).get(name) if callable(model) else None
     return parameter is not None and isinstance(parameter.default, int | float)
-
-
-def _is_from_main(model: Any) -> bool:
-    cells = present_cells()
-    is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
-    return is_named and (cells.has_defined(model) or bool(cells.functions_in(model)))
-
-
-def _title_of(model: Any) -> str:
-    name = getattr(model, "__name__", None) or str(model or "values").rpartition(":")[2]
-    return as_name(name).replace("-", "_")

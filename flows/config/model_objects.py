@@ -1,6 +1,7 @@
 """Name an imported function or class as the command line does.
 
 Runs import the model anew, in other processes. An object is refused if they would get another one.
+A model of `__main__` cannot be imported: `flows/notebook` writes a file for it.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import os
 import sys
 import threading
 import traceback
+from collections.abc import Collection
 from functools import partial
 from importlib.machinery import PathFinder
 from pathlib import Path
@@ -24,7 +26,6 @@ from quorumlab.flows.config.imported.sources import (
     file_of,
     has_autoreload,
     is_own,
-    names_bound_by,
     sources_of,
 )
 from quorumlab.flows.config.overrides import choose_model
@@ -38,7 +39,7 @@ AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'
 def model_overrides(model: object, text: str = "") -> list[str]:
     """Return the overrides for a model. One that is imported runs in this Python, whichever is active.
 
-    `text` names the file that a model from cells was written to.
+    `text` names the file of a model from cells or a script.
 
     Raises:
         ConfigurationError: see `model_text` and `choose_model`.
@@ -64,9 +65,8 @@ def model_text(model: object) -> str | None:
         return f"{module.__name__}:{name}"
     sources = sources_of(module)
     _expect_guarded_call(sources, name)
-    _expect_defined(sources[-1], name)
     expect_unchanged(sources, name)
-    if not is_own(module) and module.__name__ != "__main__":
+    if not is_own(module):
         return f"{module.__name__}:{name}"
     _expect_same_imports(sources, name)
     return f"{sources[-1].path}:{name}"
@@ -119,8 +119,7 @@ def _code_of(model: object) -> list[object]:
 
 
 def _is_importable(module: ModuleType) -> bool:
-    file = file_of(module)
-    return file.endswith(".py") if module.__name__ == "__main__" else bool(file)
+    return module.__name__ != "__main__" and bool(file_of(module))
 
 
 def _why_homeless(model: Any) -> str:
@@ -157,21 +156,15 @@ def _expect_guarded_call(sources: list[Source], name: str) -> None:
             )
 
 
-def _expect_defined(source: Source, name: str) -> None:
-    if is_own(source.module) and name.split(".", maxsplit=1)[0] not in names_bound_by(source.tree):
-        raise ConfigurationError(
-            f"model={name}: runs import {source.path}, which does not define it then. "
-            f"Define it at the top level of that file, outside `{GUARD}`"
-        )
-
-
-def expect_unchanged(sources: list[Source], name: str, *, is_from_cells: bool = False) -> None:
-    """Check that importing a model's modules gives what this process has.
+def expect_unchanged(
+    sources: list[Source], name: str, *, is_from_cells: bool = False, carried: Collection[str] = ()
+) -> None:
+    """Check that importing a model's modules gives what this process has, apart from `carried` names.
 
     Raises:
         ConfigurationError: it does not.
     """
-    variables = variables_of(sources)
+    variables = variables_of(sources) | set(carried)
     for position, source in enumerate(sources):
         if (found := difference(source, variables)) is not None:
             if is_from_cells:
@@ -190,8 +183,6 @@ def expect_unchanged(sources: list[Source], name: str, *, is_from_cells: bool = 
 
 def _how_to_reload(sources: list[Source], name: str) -> str:
     modules = [source.module.__name__ for source in sources]
-    if "__main__" in modules:
-        return f'pass model="{sources[-1].path}:{name}"'
     hiding = [str(s.cache()) for s in sources if s.is_cache_trusted() and has_other_cache(s)]
     statements = [
         f"import {', '.join(['importlib', *(['os'] if hiding else [])])}",

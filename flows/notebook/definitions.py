@@ -1,4 +1,4 @@
-"""Write functions and classes from cells, with all that they read, as one module.
+"""Write functions and classes from cells or a script, with all that they read, as one module.
 
 A definition keeps its source. What it has taken from other variables when its cell ran, such as a
 default or a base class, is replaced by what the object has now.
@@ -39,7 +39,7 @@ GENERATORS = {
 READS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 FIELD = ("field", "Field")
 IN_A_FILE = "Move it into a .py file, and import it"
-RUN_AGAIN = "Run its cell again. If that does not help, move it into a .py file, and import it"
+RUN_AGAIN = "Run its cell again, or start its script again. If that does not help, move it into a .py file, and import it"
 
 
 class Definitions(Values):
@@ -56,7 +56,7 @@ class Definitions(Values):
     def finish(self) -> None:
         """Add the variables that the functions so far read."""
         while self._wanted:
-            self._bind(*self._wanted.popleft())
+            self.bind(*self._wanted.popleft())
         for name in sorted(self._bound):  # a definition may have added itself to one
             if type(value := self.cells.variables.get(name)) in (list, dict, set):
                 with refusing(f"{name}, which the model reads,"):
@@ -64,9 +64,9 @@ class Definitions(Values):
 
     def add(self, statement: str) -> None:
         """Add a statement. If it calls a function from a cell, that gets its variables first."""
-        self.draft.add(statement, self._bind)
+        self.draft.add(statement, self.bind)
 
-    def _bind(self, name: str, reader: str = "the model") -> bool:
+    def bind(self, name: str, reader: str = "the model") -> bool:
         """Give a name the value that it has in the notebook. Return whether that was still needed."""
         known = self.cells.variables
         if name in self._bound or name.startswith("__"):
@@ -75,6 +75,8 @@ class Definitions(Values):
             if name == "globals" and name not in known:
                 raise CannotCarry("it hides which variables are meant", "Use their names instead")
             if name not in known and not (name == "display" and hasattr(builtins, name)):
+                return False
+            if self.cells.builtin_behind(known.get(name)) == name:
                 return False
             self._bound.add(name)
             value = known[name] if name in known else getattr(builtins, name)
@@ -95,7 +97,7 @@ class Definitions(Values):
         self._unfinished.add(id(value))
         try:
             if isinstance(value, type | TypeVar):
-                is_own = value.__module__ == self.cells.variables["__name__"]
+                is_own = value.__module__ == self.cells.module_name
                 return self._class(value) if is_own else None
             return self._decorated(value) or self._function(value)
         finally:
@@ -256,12 +258,16 @@ class Definitions(Values):
                 )
             if isinstance(node, ast.Attribute) and (module := self._module_at(node)):
                 self.expression(module)  # as after `import scipy.stats`
+            if isinstance(node, ast.Import):
+                self.draft.modules.update(alias.name for alias in node.names)
+            if isinstance(node, ast.ImportFrom):
+                self.draft.modules.add(self.cells.origin_of(node))
             if isinstance(node, ast.Call) and getattr(node.func, "attr", "") in ("query", "eval"):
                 self._wanted += [(word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))]
         source = ast.unparse(tree)
-        for variable, is_read_at_once in _globals_in(self.draft.compiled(source)):
+        for variable, is_read_at_once in globals_in(self.draft.compiled(source)):
             if is_read_at_once:
-                self._bind(variable, name)
+                self.bind(variable, name)
             else:
                 self._wanted.append((variable, name))
         self.add(source)
@@ -317,7 +323,7 @@ def _is_data(name: str, kind: type) -> bool:
     return not issubclass(kind, Enum) and not hasattr(type(vars(kind)[name]), "__get__")
 
 
-def _globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
+def globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
     """Yield the global names that code reads, each with whether a definition itself reads it."""
     assigned = set()
     for step in dis.get_instructions(code):
@@ -328,4 +334,4 @@ def _globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tupl
     for inner in code.co_consts:
         if isinstance(inner, CodeType):
             is_class = not inner.co_flags & inspect.CO_NEWLOCALS
-            yield from _globals_in(inner, is_run_at_once=is_run_at_once and is_class)
+            yield from globals_in(inner, is_run_at_once=is_run_at_once and is_class)

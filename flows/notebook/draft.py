@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import warnings
 from collections.abc import Callable, Collection
+from pathlib import Path
 from types import CodeType, ModuleType
 
 from quorumlab.flows.notebook.cells import CannotCarry
@@ -19,11 +20,15 @@ FROM_A_FILE = "Save the data in a file, and let the model read it"
 class Draft:
     """Imports and other statements, with the module that they make."""
 
-    def __init__(self, taken: Collection[str], *, has_lazy_annotations: bool) -> None:
-        """New names avoid those that are `taken`."""
-        self.module = ModuleType(NAME)
-        self.imports: dict[str, str] = {}
-        """The module of each import statement."""
+    def __init__(self, path: Path, taken: Collection[str], *, has_lazy_annotations: bool) -> None:
+        """The module will be written to `path`. New names avoid those that are `taken`."""
+        self.path, self.module = path, ModuleType(NAME)
+        self.module.__file__ = str(path)
+        self.head: list[str] = []
+        """The first statements, which no later import may pass."""
+        self.imports: list[str] = []
+        self.modules: set[str] = set()
+        """Those that it imports, also inside its functions."""
         self.first_line = LAZY_ANNOTATIONS * has_lazy_annotations
         self.statements: list[str] = []
         self._taken, self._counts, self._size = set(taken), dict[str, int](), 0
@@ -42,7 +47,13 @@ class Draft:
         text = f"from {module} import {member}" if member else f"import {module}"
         text += f" as {name}" * (name != (member or module))
         self._execute(self.compiled(text))
-        self.imports[text] = module
+        self.imports.append(text)
+        self.modules.add(module)
+
+    def add_to_head(self, texts: list[str]) -> None:
+        """Move all statements so far to the head, and add some that are not executed here."""
+        self.head += [*self.imports, *self.statements, *texts]
+        self.imports, self.statements = [], []
 
     def add(self, text: str, provide: Callable[[str], bool] = lambda _: False) -> None:
         """Add a statement. If it lacks a name, `provide` adds that first, and says whether it could.

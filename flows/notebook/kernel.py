@@ -23,6 +23,11 @@ def is_in_kernel() -> bool:
     return hasattr(running_shell(), "kernel")
 
 
+def is_in_cells() -> bool:
+    """Return whether the call stands in a cell of Jupyter or of marimo's editor, to be run again and again."""
+    return is_in_kernel() or hasattr(sys.modules["__main__"], "__marimo__")
+
+
 @contextmanager
 def brief_errors() -> Iterator[None]:
     """Let a notebook show the message of an expected error, without quorumlab's own frames."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import warnings
 from datetime import date
 from enum import Enum, EnumType
@@ -16,6 +15,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.flows.config.imported.bytecode import codes_in, functions_in, instructions
+from quorumlab.flows.notebook.cell_source import tree_of
 
 MAX_DEPTH = 8
 ANNOTATE = "__annotate_func__"
@@ -43,6 +43,10 @@ def outline(value: Any, depth: int = 0) -> object:
     """Return the code and data in a value. Of a class, return only the name."""
     if isinstance(value, type):
         return value.__name__
+    if isinstance(value, FunctionType) and value.__globals__.get("__name__", "").startswith(
+        "IPython."
+    ):
+        value = getattr(value, "__wrapped__", value)  # the runs get the builtin behind its `open`
     if isinstance(value, Enum):
         return value.name, outline(value.value, depth + 1)
     if value is None or isinstance(value, Number | str | bytes | PurePath | date):
@@ -57,19 +61,19 @@ def outline(value: Any, depth: int = 0) -> object:
 def _whatever_its_lines(code: CodeType) -> list[object]:
     """Return the instructions that code has after `ast.unparse`. Python's jumps depend on line breaks."""
     own = instructions(code)
-    for as_written, unparsed in _both_ways("".join(linecache.getlines(code.co_filename))):
+    for as_written, unparsed in _both_ways(tree_of(code)):
         if as_written.co_name == code.co_name and instructions(as_written) == own:
             return instructions(unparsed)
     return own
 
 
 @lru_cache(maxsize=1_000)
-def _both_ways(source: str) -> list[tuple[CodeType, CodeType]]:
+def _both_ways(tree: ast.Module) -> list[tuple[CodeType, CodeType]]:
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     try:
         with warnings.catch_warnings(action="ignore"):  # the cell has shown them
-            texts = source, ast.unparse(ast.parse(source))
-            first, second = (compile(text, "", "exec", flags, dont_inherit=True) for text in texts)
+            first = compile(tree, "", "exec", flags, dont_inherit=True)
+            second = compile(ast.unparse(tree), "", "exec", flags, dont_inherit=True)
         return list(zip(codes_in(first), codes_in(second), strict=True))
     except (SyntaxError, ValueError):  # the code is then compared as it is
         return []

@@ -7,9 +7,11 @@ runs are reused after a restart. It can also be read, and searched for paths and
 from __future__ import annotations
 
 import base64
+import copy
 import copyreg
 import functools
 import math
+import os
 import sys
 import zlib
 from abc import ABC, abstractmethod
@@ -17,11 +19,13 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
 from itertools import accumulate
+from pathlib import PurePath
 from types import ModuleType
 from typing import Any
 
 import numpy as np
 
+from quorumlab.flows.config.imported.sources import is_own
 from quorumlab.flows.notebook.cells import CannotCarry, Cells
 from quorumlab.flows.notebook.draft import Draft
 from quorumlab.flows.notebook.outline import outline
@@ -29,7 +33,8 @@ from quorumlab.flows.notebook.outline import outline
 MAX_READABLE = 1_000
 """Longer arrays and bytes are compressed."""
 PROTOCOL = 4
-IN_THE_MODEL = "Create it inside the model, and delete the notebook's own with `del`"
+CHUNK_BYTES = 2**20
+IN_THE_MODEL = "Create it inside the model, and delete the one outside with `del`"
 
 
 class Values(ABC):
@@ -41,6 +46,7 @@ class Values(ABC):
         self.names: dict[int, tuple[str, object]] = {}
         """The name of each object that has one, by id. The object is kept, so its id stays taken."""
         self._seen: dict[int, object] = {}
+        self._project_name = ""
 
     @abstractmethod
     def definition(self, value: Any, name: str) -> str | None:
@@ -60,9 +66,10 @@ class Values(ABC):
         if kind is float and not math.isfinite(value):
             return self.call(float, repr(value))
         if kind is bytes and len(value) > MAX_READABLE:
-            packed = base64.b64encode(zlib.compress(value))
-            self.draft.expect_room(len(packed))
+            packed = base64.b64encode(self._compressed(value))
             return f"{self.expression(zlib.decompress)}({self.expression(base64.b64decode)}({packed!r}))"
+        if (kind is str or isinstance(value, PurePath)) and (place := self._in_project(str(value))):
+            return place if kind is str else f"{self.expression(kind)}({place})"
         if kind in (type(None), bool, int, float, str, bytes):
             return repr(value)
         if kind is tuple:
@@ -94,6 +101,8 @@ class Values(ABC):
             return (value.__name__, "") if is_importable and is_other else None
         if self.cells.has_defined(value):
             return None
+        if builtin := self.cells.builtin_behind(value):
+            return "builtins", builtin
         for module in () if type(value) in (list, dict, set) else _likely_modules(value):
             members = getattr(sys.modules.get(module), "__dict__", {})
             if members is not self.cells.variables:
@@ -101,6 +110,43 @@ class Values(ABC):
                 if names := [name for name in names if name != "_"]:
                     return module, min(names, key=lambda n: n != getattr(value, "__name__", ""))
         return self.cells.imported.get(id(value))
+
+    def as_it_is(self, value: object) -> object:
+        """Return a copy of data from a module of the user's. An import would lack what was changed in it."""
+        is_data = not (
+            callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object
+        )
+        home = self.home_of(value) if is_data else None
+        return copy.copy(value) if home and is_own(sys.modules[home[0]]) else value
+
+    def _compressed(self, content: bytes) -> bytes:
+        """Compress in parts, to give up early on data that is far too large."""
+        compressor, found = zlib.compressobj(), bytearray()
+        for start in range(0, len(content), CHUNK_BYTES):
+            found += compressor.compress(content[start : start + CHUNK_BYTES])
+            self.draft.expect_room(len(found) * 4 // 3)  # as base64
+        return bytes(found + compressor.flush())
+
+    def _in_project(self, text: str) -> str | None:
+        """Return an expression for an absolute path in a script's project, starting from `__file__`.
+
+        `Path(__file__).parent / "out.csv"` then means the run's private copy, as it does in an imported
+        file. As it stands, it would make all runs write to one file, and tie an archive to this machine.
+        """
+        root = self.cells.script.root if self.cells.script else None
+        if root is None or not f"{text}{os.sep}".startswith(f"{root}{os.sep}"):
+            return None
+        if not self.draft.path.is_relative_to(root):  # it has only the values of parameters
+            return None
+        if not self._project_name:
+            self._project_name = self.draft.new_name("project")
+            paths, depth = self.expression(os), len(self.draft.path.relative_to(root).parts)
+            place = f"{paths}.path.abspath(__file__)"
+            for _ in range(depth):
+                place = f"{paths}.path.dirname({place})"
+            self.add(f"{self._project_name} = {place}")
+        rest = text.removeprefix(str(root))
+        return f"({self._project_name} + {rest!r})" if rest else self._project_name
 
     def _listed(self, values: Iterable[object]) -> str:
         return ", ".join(map(self.expression, values))
@@ -201,7 +247,7 @@ def _parts_of(value: Any) -> tuple[Any, ...]:
     reason = (
         f"it is or holds a {kind.__module__.split('.')[0]}.{kind.__name__}, which cannot be stored"
     )
-    if kind.__module__.split(".")[0] in ("IPython", "ipykernel", "ipywidgets"):
+    if kind.__module__.split(".")[0] in ("IPython", "ipykernel", "ipywidgets", "marimo"):
         raise CannotCarry(reason, "Give the model plain values instead")
     try:
         reducer = copyreg.dispatch_table.get(kind)

@@ -43,7 +43,7 @@ NO_INPUTS = GitIgnoreSpec.from_lines(
     ]
 )
 """Files that count only if the model names or opens them. Matched in lower case."""
-FROM_CELLS = "# quorumlab has written this file from a notebook's cells."
+FROM_CELLS = "# quorumlab has written this file"
 STUDY_FILES = {
     ".py": re.compile(
         rb"^(import|from) quorumlab\b|\A" + re.escape(FROM_CELLS.encode()), re.MULTILINE

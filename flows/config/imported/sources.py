@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from importlib.util import MAGIC_NUMBER, resolve_name
 from pathlib import Path
 from types import CodeType, ModuleType
+from typing import TypeGuard
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.worker.protocol import is_own_file
@@ -89,14 +90,19 @@ class _RemoveGuarded(ast.NodeTransformer):
         self.lines: set[int] = set()
 
     def visit_If(self, node: ast.If) -> ast.AST:
-        test = node.test
-        parts = (
-            test.values if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And) else [test]
-        )
-        if any(ast.unparse(part) in GUARDS for part in parts):
+        if is_guard(node):
             self.lines.update(range(node.lineno, (node.body[-1].end_lineno or 0) + 1))
             node.body = []
         return self.generic_visit(node)
+
+
+def is_guard(node: ast.AST) -> TypeGuard[ast.If]:
+    """Return whether a statement is `if __name__ == "__main__":`, perhaps with further conditions."""
+    if not isinstance(node, ast.If):
+        return False
+    test = node.test
+    parts = test.values if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And) else [test]
+    return any(ast.unparse(part) in GUARDS for part in parts)
 
 
 def file_of(module: object) -> str:
@@ -105,11 +111,10 @@ def file_of(module: object) -> str:
 
 
 def is_own(module: ModuleType) -> bool:
-    """Return whether a module is a Python file of the user's."""
+    """Return whether a module is a Python file of the user's that can be imported."""
     file = file_of(module)
-    return (
-        file.endswith(".py") and is_own_file(file) and module.__name__.split(".")[0] != "quorumlab"
-    )
+    is_excepted = module.__name__.split(".")[0] in ("quorumlab", "__main__")
+    return file.endswith(".py") and is_own_file(file) and not is_excepted
 
 
 def sources_of(home: ModuleType) -> list[Source]:

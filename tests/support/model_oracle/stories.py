@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.support.commands.inline import own_environment
-from tests.support.model_oracle import judging, trees
+from tests.support.model_oracle import guarded, judging, trees
 from tests.support.model_oracle.by_hand import run_by_hand, run_script
 from tests.support.model_oracle.cases import compose
 from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
@@ -50,6 +50,8 @@ def try_model(seed, parent, *, keep=False):
             differences = list(story.tell())
             if seed % ONE_IN == 0:
                 differences += collecting_differences(seed, folder / "collecting" / "project")
+            if seed % guarded.ONE_IN == 1:
+                differences += guarded.differences(seed, folder / "guarded" / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried
             differences = [Difference("exception", traceback.format_exc())]
     if not (keep and differences):

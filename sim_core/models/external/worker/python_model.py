@@ -289,7 +289,12 @@ class PythonModel:
 
     def _find(self, place: str) -> Any:
         module, _, name = place.rpartition(":")
-        return find(importlib.import_module(module or self.module_name), name)
+        if module in (
+            "",
+            self.module_name.rpartition(".")[2],
+        ):  # the model's own file, also in a package
+            module = self.module_name
+        return find(importlib.import_module(module), name)
 
     def _show_wrapper(self, error: Exception) -> NoReturn:
         """Raise an error, with a wrapper if it comes from how the model is called."""

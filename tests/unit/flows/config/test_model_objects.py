@@ -6,7 +6,6 @@ import os
 import re
 import sys
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
@@ -216,21 +215,10 @@ def test_what_runs_cannot_import_is_refused():
             model_text(model)
 
 
-def test_script_needs_a_guard(tmp_path, monkeypatch):
-    def start(text):
-        write("script.py", text)
-        script = ModuleType("__main__")
-        vars(script).update(__file__="script.py", run=model_text)
-        monkeypatch.setitem(sys.modules, "__main__", script)
-        exec(compile(text, "script.py", "exec"), vars(script))
-        return script.text
-
-    guard, model = 'if __name__ == "__main__":\n ', "def f(): return 1\n"
+def test_module_must_not_start_its_own_experiment():
+    call = "from quorumlab.flows.config.model_objects import model_text; model_text(f)"
     with pytest.raises(ConfigurationError, match="line 2 would start the experiment again"):
-        start(f"{model}text = run(f)")
-    with pytest.raises(ConfigurationError, match="top level of that file, outside"):
-        start(f"{guard}{model} text = run(f)")
-    assert start(f"{model}{guard}text = run(f)") == f"{tmp_path}/script.py:f"
+        imported(f"def f(): return 1\n{call}")
 
 
 def test_helper_that_runs_would_take_from_elsewhere_is_refused(tmp_path, monkeypatch):

@@ -107,6 +107,20 @@ NOTEBOOKS = {
         "import pandas as pd; k = 0; t = pd.DataFrame({'a': [0, 1], 'd': pd.date_range('2020', periods=2)})",
         "def f(): return len(t.query('a > @k')), repr(t.describe()), repr(t)",
     ],
+    "what the shell has replaced": [
+        "open('rate.txt', 'w').close()",
+        "def f(opener=open):\n with open('rate.txt') as a, opener('rate.txt') as b: return a.read(), b.name, callable(exit)",
+    ],
+    "a builtin that the user has replaced": ["open = 9", "def f(): return open"],
+    "cells that have a file, as in VS Code": [
+        "__file__ = 'cells.py'; open(__file__, 'w').close()",
+        "class S: n = 2",
+        "def f(): return S.n",
+    ],
+    "after %run": [
+        "import pathlib; pathlib.Path('s.py').write_text('class S: n = 1\\ndef f(): return S.n\\nS.n = 2')",
+        "%run s.py",
+    ],
     "mesa": [
         "import mesa\nclass A(mesa.Agent): pass",
         "class M(mesa.Model):\n def __init__(self): super().__init__(rng=1); A.create_agents(self, 3)",
@@ -191,6 +205,8 @@ def test_an_edited_file_is_not_overwritten(notebook):
         ("rates.TABLE['a'] = 2", True),
         ("rates.TABLE.update(a=2)", True),
         ("rates.usual.a += 1", True),
+        ("rates.put(2)", True),
+        ("rates.get()", False),
         ("own = dict(rates.TABLE); own['a'] = 2", False),
         ("rates.usual.a = 2; import importlib; importlib.reload(rates)", False),
         ("def g(): rates.usual.a = 2", False),
@@ -199,10 +215,12 @@ def test_an_edited_file_is_not_overwritten(notebook):
 )
 def test_a_change_that_runs_do_not_get_is_named(notebook, monkeypatch, request, line, is_lost):
     code = "import types\nTABLE, passed = dict(a=1), {}\nusual = types.SimpleNamespace(a=1)"
+    code += "\ndef put(a): TABLE['a'] = a\ndef get(): own = {}; own['a'] = TABLE['a']"
     Path("rates.py").write_text(code)
     monkeypatch.syspath_prepend(Path.cwd())
     request.addfinalizer(lambda: sys.modules.pop("rates"))
     model = notebook("import rates", "def f(p): return rates.TABLE['a'] * rates.usual.a", line)
     given = Arguments([], model, {"p": sys.modules["rates"].passed}, {"name": None}, None, None)
-    given.resolved()
+    with given:
+        given.resolved()
     assert [text.split("`")[1] for text in given.warnings] == [line] * is_lost
