@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from contextvars import ContextVar
+from dataclasses import replace
 from functools import partial
 from itertools import count
 from typing import Any
@@ -23,6 +24,7 @@ from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.disk_space import note_on_tables, without_result
+from quorumlab.tasks.history.asked_before import asked_before
 from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.monitoring.environment import describe_environment
@@ -68,6 +70,7 @@ def register(session: Session, plan: Plan) -> Plan:
             ledger.quarantine(plan.name, {})
     versions = ProjectVersions.of(load_model(config.model))
     unused = versions.notes_before_registering(ledger, plan.name, config.model_dump(mode="json"))
+    plan = replace(plan, asked_before=asked_before(ledger, config, plan))
     write_plan(session, plan, existing, began)
     for note in (*unused, *versions.notes_after_registering(ledger, plan.name)):
         session.note(note)

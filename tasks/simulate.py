@@ -97,7 +97,7 @@ def simulate(
                     needs = Placement.of(missing[0].model).needs(session.config, current.configs)
                     executor = _start_executor(session, current, needs, stack)
                     stack.callback(stages.close)
-                    dispatcher = _Dispatcher(session, executor, stages, delivery, needs)
+                    dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
                 # A search expects some points to fail, and a second command is meant to try all.
                 explores = method_of(session.config).explores
                 may_give_up = not explores and all(row.state == State.PLANNED for row in rows)
@@ -152,6 +152,7 @@ class _Dispatcher:
         orchestrator: Orchestrator,
         delivery: Delivery,
         needs: Needs,
+        plan: Plan,
     ) -> None:
         self._needs, self._isolation = needs, IsolationCost(session.note)
         self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
@@ -161,6 +162,7 @@ class _Dispatcher:
         self._adjustments: list[dict[str, Any]] = []
         self._queue, self._failures = QueueCounts(), Failures(session)
         self._shown_at, self._has_later_rounds = time.monotonic(), False
+        self._asked_before = plan.asked_before
         self._has_unseen_metrics = any(
             named_metrics(session.config.model_dump(mode="json")).values()
         )
@@ -243,7 +245,7 @@ class _Dispatcher:
                     self._executions |= done
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
-                        expect_no_misspelt_metric(self._session)
+                        expect_no_misspelt_metric(self._session, self._asked_before)
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)

@@ -239,14 +239,23 @@ def _ends_with(record: RunRecord, metric: str, values: Values) -> bool:
     return last is None or math.isclose(values[~np.isnan(values)][-1], last)
 
 
-def _expect_kept_steps(ledger: Ledger, records: Sequence[RunRecord], name: str) -> None:
-    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
-
+def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
+    """Return the expression in a name, if it is about no series and the runs have tables."""
+    if "(" not in name or not any(descriptions(record.details) for record in records):
+        return None
     name = threshold.metric if (threshold := parse_threshold(name)) else name
     stored = stored_series(ledger, records)
     found = parse_expression(name, stored)
-    if name not in stored and (found is None or found.series not in stored):
-        TableMetrics(ledger.workspace, records).expect_steps(name)
+    return name if name not in stored and (found is None or found.series not in stored) else None
+
+
+def over_the_agents(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
+    """Return `cash.max` for `max(cash)`, if that is of agents and could be meant over the steps."""
+    if (expression := _of_tables(ledger, records, name)) is None:
+        return None
+    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+
+    return TableMetrics(ledger.workspace, records).plain_name(expression)
 
 
 def expect_named(
@@ -259,8 +268,10 @@ def expect_named(
     """
     known = metric_names(records)
     for name in directed(names):
-        if "(" in name and any(descriptions(record.details) for record in records):
-            _expect_kept_steps(ledger, records, name)
+        if of_tables := _of_tables(ledger, records, name):
+            from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+
+            TableMetrics(ledger.workspace, records).expect_steps(of_tables)
         if not known or name in known:
             continue
         if (threshold := parse_threshold(name)) is not None:

@@ -138,20 +138,29 @@ class TableMetrics:
         """
         if (metric := self.parse(name)) is None or not _has_history(metric.table):
             return
-        function, stepped = metric.function, [p for p in metric.table.parts if p.stored.last_step]
-        at_end = f"{function.series}.{function.function}"
+        stepped = [part for part in metric.table.parts if part.stored.last_step]
         if metric.over_steps and not all(map(_has_all_steps, stepped)):
             raise UserError(
                 f"{name} is about all steps, but these runs have not kept their agents at every step",
                 advice="Run them with collect.every=1",
             )
-        is_extreme = name.lstrip().startswith(("max(", "min(")) and not function.condition
-        if stepped and is_extreme and not metric.over_steps:
+        if at_end := self.plain_name(name):
             raise UserError(
                 f"{name} could be over the agents or over the steps",
-                advice=f"Write {at_end} for the agents at the end, or {function.function}({at_end}) "
-                "for all agents and steps",
+                advice=f"Write {at_end} for the agents at the end, or "
+                f"{metric.function.function}({at_end}) for all agents and steps",
             )
+
+    def plain_name(self, name: str) -> str | None:
+        """Return `cash.max` for `max(cash)`, if that could also be meant over the steps."""
+        metric = self.parse(name)
+        if metric is None or metric.over_steps or not _has_history(metric.table):
+            return None
+        function = metric.function
+        is_extreme = name.lstrip().startswith(("max(", "min(")) and not function.condition
+        if is_extreme and any(part.stored.last_step for part in metric.table.parts):
+            return f"{function.series}.{function.function}"
+        return None
 
     def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
         """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""

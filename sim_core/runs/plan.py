@@ -78,6 +78,8 @@ class Plan:
     """Set if the runs are only those of one round: the runs of all rounds."""
     stage: str | None = None
     """What to call that round."""
+    asked_before: frozenset[str] = frozenset()
+    """Metrics that keep the meaning which they have in stored results. Registering finds them."""
 
     @property
     def replicates(self) -> range | None:

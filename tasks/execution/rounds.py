@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import count
 
-from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.analysis.series import expect_named
+from quorumlab.sim_core.analysis.series import expect_named, over_the_agents
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.deletion import release_runs
@@ -23,7 +23,7 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 
-def expect_no_misspelt_metric(session: Session) -> None:
+def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = ()) -> None:
     """Check the metrics in the settings against the first results, before more runs are spent.
 
     A plain name that is like no other may be one that only later runs report.
@@ -33,11 +33,25 @@ def expect_no_misspelt_metric(session: Session) -> None:
     """
     records = collect_results(session.ledger, session.name, with_series=False).records
     known = metric_names(records)
+    kept = _kept_meanings(session, records, asked_before)
+    for name, plain in kept.items():
+        session.warn(
+            f"{name} is about the agents at the end, like {plain}, as in the stored results. "
+            "It is no extreme over the steps"
+        )
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         doubtful = [
             name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
         ]
-        expect_named(session.ledger, records, doubtful, key)
+        expect_named(session.ledger, records, [n for n in doubtful if n not in kept], key)
+
+
+def _kept_meanings(
+    session: Session, records: Sequence[RunRecord], asked_before: Collection[str]
+) -> dict[str, str]:
+    """Return the plain name of each metric that only a new experiment would have to make clear."""
+    found = {name: over_the_agents(session.ledger, records, name) for name in asked_before}
+    return {name: plain for name, plain in sorted(found.items()) if plain}
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
@@ -51,14 +65,14 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
     config, method = session.config, method_of(session.config)
     for note in filter(None, [*config.readings, method.opening_note()]):
         session.listener.note(note)
-    steering = Steering(session.ledger, config)
+    steering, asked_before = Steering(session.ledger, config), plan.asked_before
     for number in count(1):
         yield plan
         if method.is_adaptive and (number == 1 or steering_checks(config)):
             steering.quarantine_failing(session.name)
         so_far = History(session.ledger, session.experiment())
         if method.is_sample:
-            _expect_named_metrics(session, so_far)
+            _expect_named_metrics(session, so_far, asked_before)
         if (progress := method.progress(so_far)) is not None:
             text, n_left = progress
             seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0
@@ -87,11 +101,12 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
     return plan
 
 
-def _expect_named_metrics(session: Session, so_far: History) -> None:
+def _expect_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
     """Only results show which metrics a user's model has."""
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         if metrics:
-            expect_named(session.ledger, so_far.records, metrics, key)
+            kept = _kept_meanings(session, so_far.records, asked_before)
+            expect_named(session.ledger, so_far.records, [n for n in metrics if n not in kept], key)
 
 
 def _time_left(seconds: float) -> str:

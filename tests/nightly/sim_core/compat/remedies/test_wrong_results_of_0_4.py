@@ -1,5 +1,8 @@
 """Wrong results of 0.4.0 stay in their experiments, and reach no new one."""
 
+from pathlib import Path
+
+import pandas as pd
 import pytest
 
 import quorumlab
@@ -83,6 +86,29 @@ def test_checkpoint_without_the_values_of_its_agents_is_not_continued(v040):
     assert [place[0] for place in rows["place"]] == rows["step"].tolist()
     today("resume old")
     assert values("max(heat)") == [37]
+
+
+@pytest.mark.parametrize(
+    ("own", "more"),
+    [
+        ("experiment.name=old", "experiment.replicates=3"),
+        ("experiment.name=old", "simulation.steps=6"),
+        ("", "experiment.replicates=3"),  # the extension gets another name
+    ],
+)
+def test_extreme_of_agents_keeps_its_meaning_in_an_extension(v040, own, more):
+    write({"town.py": used_project.FILES["town.py"]})
+    settings = f"{' '.join(used_project.QUICK)} experiment.replicates=2 simulation.steps=4"
+    v040(f"run --model town.py:Town {settings} 'comparison.metrics=[\"max(cash)\"]' {own}")
+    (folder,) = Path("workspace/experiments").iterdir()
+    before = pd.read_parquet(folder / "runs.parquet")
+    assert "max(cash) is about the agents at the end" in today(f"resume {folder.name} {more}")
+    (name,) = {each.name for each in folder.parent.iterdir()} - {folder.name} or {"old"}
+    after = quorumlab.load(name)
+    last = after.agents[after.agents["step"] == after.agents["step"].max()]
+    assert after.runs["max(cash)"].tolist() == last.groupby("replicate")["cash"].max().tolist()
+    if "replicates" in more:
+        assert after.runs["max(cash)"].tolist()[:-1] == before["max(cash)"].tolist()
 
 
 def test_command_with_libraries_starts_over_under_its_name(v040):
