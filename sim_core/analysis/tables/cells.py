@@ -11,6 +11,7 @@ from functools import cached_property
 
 import pandas as pd
 
+from quorumlab.sim_core.analysis.tables.behavior_space import as_table
 from quorumlab.sim_core.analysis.tables.numbers import (
     TOTAL,
     decimal_signs,
@@ -181,8 +182,12 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     """
     given = list(given)
     rows = [_trimmed(row) for row in given]
+    notes = []
+    if table := as_table(rows):
+        given, rows = table, [_trimmed(row) for row in table]
+        notes.append("spreadsheet output, with the rows that its table output would have")
     start = _header_index(rows, keys)
-    header, notes = rows[start], []
+    header = rows[start]
     width = len(given[start]) if "" in header[1:] else len(header)  # it may end as it goes on
     if any(rows[:start]):
         notes.append(f"the header is in line {start + 1}")

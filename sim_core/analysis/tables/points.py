@@ -39,7 +39,7 @@ def points_of(
     texts = [name for name in labels if name not in cells.numeric]
     numbers = [n for n in labels if n in cells.numeric and _is_setting(cells, shape, n, runs)]
     choices = [
-        [name for name in texts if name in names and cells.is_category(name)],
+        text_settings(cells, [name for name in texts if name in names], runs),
         [name for name in numbers if runs or named(layouts.POINTS, [name])],
         [name for name in texts if name in names and not runs],
         [name for name in texts if cells.is_category(name)],
@@ -101,6 +101,25 @@ def points_of(
     raise UserError("\n  ".join(lines))
 
 
+def text_settings(cells: Cells, names: Sequence[str], runs: Sequence[str]) -> list[str]:
+    """Return the columns with texts that repeat.
+
+    A column that is half empty usually has remarks. It is a setting with the value None if its
+    cells follow a plan.
+    """
+    shape = Structure(cells.frame, cells.decimal)
+    return [
+        name
+        for name in names
+        if cells.is_category(name)
+        or (name not in cells.numeric and _follows_a_plan(shape, name, runs))
+    ]
+
+
+def _follows_a_plan(shape: Structure, name: str, runs: Sequence[str]) -> bool:
+    return shape.is_laid_out(name) or any(shape.recurs(name, [run]) for run in runs)
+
+
 def expect_single_runs(cells: Cells, request: Request) -> None:
     """Refuse a table whose rows are the minimum, mean and so on of something.
 
@@ -138,7 +157,7 @@ def _is_setting(cells: Cells, shape: Structure, name: str, runs: Sequence[str]) 
     )
     if is_clock and not is_point and is_long:
         return False
-    return shape.is_laid_out(name) or any(shape.recurs(name, [run]) for run in runs)
+    return _follows_a_plan(shape, name, runs)
 
 
 def _is_inside(shape: Structure, name: str, runs: Sequence[str]) -> bool:

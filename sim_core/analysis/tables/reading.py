@@ -39,6 +39,8 @@ class Reading:
     is_averaged: bool = False
     bookkeeping: list[str] = field(default_factory=list)
     """Columns that only number the rows, or follow from such a column."""
+    may_pair: list[str] = field(default_factory=list)
+    """Columns that number the runs of each point alike, as seeds would."""
     warnings: list[str] = field(default_factory=list)
 
 
@@ -184,14 +186,16 @@ class _Table:
         counters = [n for n in inner if shape.is_key([*points, n]) and self._is_counter(n)]
         groups = [n for n in inner if not shape.is_key([*points, n]) and self._is_group(n)]
         is_crossed = shape.n_groups(points) > 1
-        copies = [n for n in inner for c in counters if is_crossed and not shape.varies(n, [c])]
+        # Every column follows from one that never repeats, and such a one pairs no runs.
+        shared = [name for name in counters if is_crossed and not shape.is_key([name])]
+        copies = [n for n in inner for c in shared if not shape.varies(n, [c])]
         if doubt := self._why_not_independent(inner, [*counters, *copies], groups):
             choices = {}
             if self.request.columns and not self.request.seeds:
                 choices["if each row is an independent run of all variants, on the same inputs"] = (
                     self.request.with_options(points, [ROW])
                 )
-            for name in counters[:1] if is_crossed and not named(CLOCKS, counters) else ():
+            for name in shared[:1] if not named(CLOCKS, counters) else ():
                 choices[f"if {name} numbers the runs, and pairs them"] = self.request.with_options(
                     points, [name]
                 )
@@ -212,7 +216,7 @@ class _Table:
             f"verdicts are wrong: pass --step {name}"
             for name in named(layouts.COUNTERS, counters)[:1]
         ]
-        return Reading(bookkeeping=[*counters, *copies], warnings=warnings)
+        return Reading(bookkeeping=[*counters, *copies], may_pair=shared, warnings=warnings)
 
     def _is_counter(self, name: str) -> bool:
         shape, points = self.shape, self.roles.points
@@ -220,9 +224,10 @@ class _Table:
             return False
         if named(CLOCKS, [name]):
             return shape.counts(name, points)
-        is_whole = bool((shape.numbers(name) % 1 == 0).all()) and shape.sizes(points).min() > 2
-        is_rising = bool((np.diff(shape.numbers(name)) == 1).mean() > 0.8)
-        return is_whole and (shape.recurs(name, points) or is_rising)
+        is_whole = shape.is_whole(name) and shape.sizes(points).min() > 2
+        if not is_whole:
+            return False
+        return shape.recurs(name, points) or bool((np.diff(shape.numbers(name)) == 1).mean() > 0.8)
 
     def _is_group(self, name: str) -> bool:
         shape = self.shape

@@ -28,6 +28,12 @@ class Request:
     command: tuple[str, ...] = ("quorumlab", "compare", "FILE")
     """The user's command without these options, for advice."""
 
+    @property
+    def names(self) -> list[str]:
+        """Everything that the user has named."""
+        step = [self.step] if self.step else []
+        return [*self.points, *self.seeds, *self.metrics, *step, *self.columns, *self.runs]
+
     def with_options(
         self,
         points: Sequence[str],

@@ -10,7 +10,7 @@ from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.files import FILE
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
-from quorumlab.sim_core.analysis.tables.points import points_of
+from quorumlab.sim_core.analysis.tables.points import points_of, text_settings
 from quorumlab.sim_core.analysis.tables.request import NONE, ROW, Request
 from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.errors import UserError
@@ -63,16 +63,16 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     state = next((name for name in named(layouts.STATES, free) if _is_state(cells, name)), None)
     declared = _settings(cells, layout)
     ignored = named(f"{layouts.IDENTIFIERS}|{layout.run}|{layout.ignored}", free)
+    ignored += [name for name in named(layouts.ROW_NAMES, free) if name in cells.numeric]
     rest = [name for name in free if name not in (*ignored, state)]
     presumed = []
     if layout.has_optional_settings and not declared:
         presumed = [name for name in rest if name in cells.numeric and _has_levels(cells, name)]
-    settings = _varying(
-        cells, [n for n in rest if n in (*declared, *presumed) or cells.is_category(n)]
-    )
     pairing = _varying(cells, named(f"{layouts.SEEDS}|{layouts.BLOCKS}", free))
     numbers = [name for name in named(layout.run, free) if name not in pairing]
     runs = list(dict.fromkeys([*seeds, *chosen] if chosen else [*seeds, *numbers, *pairing]))
+    marked = (*declared, *presumed, *text_settings(cells, rest, runs))
+    settings = _varying(cells, [name for name in rest if name in marked])
     if not request.points:
         points = named(layout.point, free) or [name for name in settings if name in declared]
         if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():

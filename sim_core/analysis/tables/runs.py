@@ -16,18 +16,19 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import PREFIX, Cells
 from quorumlab.sim_core.analysis.tables.files import PART
+from quorumlab.sim_core.analysis.tables.keys import (
+    n_runs,
+    with_keys,
+    without_blank_rows,
+    without_parents,
+)
 from quorumlab.sim_core.analysis.tables.layouts import Layout, layout_of, named
 from quorumlab.sim_core.analysis.tables.long import with_a_column_per_metric, without_summaries
-from quorumlab.sim_core.analysis.tables.numbers import (
-    UNGROUPED,
-    canonical,
-    is_number,
-    number_in,
-    numbers_of,
-)
+from quorumlab.sim_core.analysis.tables.numbers import is_missing, is_number, number_in, numbers_of
 from quorumlab.sim_core.analysis.tables.reading import Reading, reading_of
 from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.roles import Roles, roles_of
+from quorumlab.sim_core.analysis.tables.row_numbers import without_row_numbers
 from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_rows
 from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.analysis.tables.wide import long_form
@@ -44,7 +45,7 @@ NEAR = 0.1
 """Within this share of the median, a value is no typing error, however closely the others agree."""
 MAX_ROWS_NAMED, MAX_VALUES_NAMED = 6, 3
 MIN_RUNS_FOR_STRAY = 3
-UNSET, ALL = "None", "all runs"
+ALL = "all runs"
 NOT_SIMULATED = RunRecord(
     run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
     steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
@@ -78,23 +79,22 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     Raises:
         UserError: a column is missing, incomplete or not numeric, or rows are ambiguous.
     """
+    whole, cells = cells, without_blank_rows(without_row_numbers(cells, request))
     cells = without_summaries(with_a_column_per_metric(cells, request))
     layout = layout_of(cells.names)
     if layout.refusal:
         raise UserError(f"this is {layout.name}. {layout.refusal}")
-    cells, request = long_form(_without_parents(cells, layout), layout, request)
+    cells, request = long_form(without_parents(cells, layout), layout, request)
     roles = roles_of(cells, layout, request)
     how = [layout.name, *cells.how]
-    cells, left_out = _with_keys(cells, layout, roles)
+    cells, left_out = with_keys(cells, layout, roles)
     for name in filter(None, map(cells.find, request.metrics)):
         if name not in cells.numeric:
             numbers_of(cells.frame[name], cells.decimal)  # names the cell that is no number
     reading = reading_of(cells, roles, request)
     results, presumed = _results(cells, roles, reading)
     if not (metrics := list(request.metrics or results)):
-        raise UserError(
-            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
-        )
+        raise _no_result(whole, roles, request)
     passes = {m: t for m in metrics if not cells.find(m) and (t := parse_threshold(m))}
     needed = dict.fromkeys(passes[m].metric if m in passes else m for m in metrics)
     reduced = reduce_rows(cells, roles, reading, list(needed))
@@ -118,13 +118,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     if presumed and not request.metrics:
         shown = [_with_values(reduced.rows, name) for name in presumed]
         notes.append(f"taken for settings: {listed(shown)}. To compare one, pass --metric")
-    if (
-        reading.bookkeeping
-        and reading.runs is None
-        and not roles.seeds
-        and len({run.label for run in runs}) > 1
-    ):
-        name = reading.bookkeeping[0]
+    if reading.may_pair and not roles.seeds:
+        name = reading.may_pair[0]
         notes.append(
             f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
         )
@@ -142,6 +137,22 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     ]
     return TableResults(
         runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
+    )
+
+
+def _no_result(cells: Cells, roles: Roles, request: Request) -> UserError:
+    """Return the error for a table in which no column is left to compare."""
+    keys = (*roles.points, *roles.runs, *roles.declared)
+    taken = [name for name in cells.numeric if name not in keys]
+    if not taken:
+        return UserError(
+            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
+        )
+    asked = replace(request, command=(*request.command, "--metric", taken[-1]))
+    return UserError(
+        f"the table has no evident result, because its numbers in {listed(taken)} seem to count or "
+        f"identify rows, runs or steps.\n  if {taken[-1]} is a result:\n    "
+        f"{asked.with_options(roles.points, roles.seeds, request.runs)}"
     )
 
 
@@ -198,15 +209,7 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
     if reading.step:  # a second count of the steps
         clocks = named(f"{layouts.COUNTERS}|.*_steps", names)
         names = [name for name in names if name not in clocks or shape.varies(name, [reading.step])]
-    copies = [
-        n for n in names if n.startswith(NAMED_TWICE) and n.removeprefix(NAMED_TWICE) in names
-    ]
-    names = [
-        name
-        for name in names
-        if name not in copies
-        or not cells.frame[name].equals(cells.frame[name.removeprefix(NAMED_TWICE)])
-    ]
+    names = [name for name in names if not _is_copy(cells, name, names, roles.declared)]
     if "ledger_head" in cells.names:  # its settings are marked
         return names, roles.presumed
     is_paired = roles.seeds and shape.varies(roles.points[0], roles.seeds) if points else False
@@ -220,6 +223,17 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
         fixed = [name for name in fixed if not shape.varies(name)]
         fixed = fixed if len(fixed) < len(names) else []
     return [name for name in names if name not in fixed], [*roles.presumed, *fixed]
+
+
+def _is_copy(cells: Cells, name: str, results: Sequence[str], settings: Sequence[str]) -> bool:
+    """Return whether a column repeats a result or a setting of the same name, as `seed.1` may."""
+    result, setting = name.removeprefix(NAMED_TWICE), name.removesuffix(".1")
+    if result != name and result in results:
+        return cells.frame[name].equals(cells.frame[result])
+    if setting != name and setting in settings:
+        shape = Structure(cells.frame, cells.decimal)
+        return bool((shape.numbers(name) == shape.numbers(setting)).all())
+    return False
 
 
 def _with_values(rows: pd.DataFrame, name: str) -> str:
@@ -237,65 +251,13 @@ def _design(runs: Sequence[RunRecord]) -> str:
     """Say how many points there are, with how many runs."""
     sizes = Counter(run.label for run in runs).values()
     each = (
-        _count(max(sizes))
+        n_runs(max(sizes))
         if min(sizes) == max(sizes)
-        else f"{min(sizes):,} to {_count(max(sizes))}"
+        else f"{min(sizes):,} to {n_runs(max(sizes))}"
     )
     return (
         f"one point with {each}" if len(sizes) == 1 else f"{len(sizes):,} points with {each} each"
     )
-
-
-def _without_parents(cells: Cells, layout: Layout) -> Cells:
-    parent, run = named(layouts.PARENT, cells.names), named(layout.run, cells.names)
-    if not parent or not run:
-        return cells
-    is_parent = cells.frame[run[0]].isin(cells.frame[parent[0]])
-    notes = [f"without {_count(int(is_parent.sum()), 'parent')}"] if is_parent.any() else []
-    return replace(cells, frame=cells.frame[~is_parent], notes=(*cells.notes, *notes))
-
-
-def _with_keys(cells: Cells, layout: Layout, roles: Roles) -> tuple[Cells, list[str]]:
-    """Return the rows that belong to a point, with tidy keys, and notes on runs that do not count."""
-    frame, notes = cells.frame, []
-    is_unset = frame[[*roles.points, *roles.seeds]] == ""
-    is_dropped = pd.Series(False, index=frame.index)
-    if roles.state:
-        is_unfinished = ~frame[roles.state].str.lower().isin(["", *layouts.FINISHED])
-        others = frame[is_unfinished]
-        others = others.drop_duplicates([*roles.points, *roles.runs]) if roles.runs else others
-        notes += [f"left out: {_count(n, s)}" for s, n in Counter(others[roles.state]).items()]
-        is_dropped = is_unfinished & is_unset.any(axis=1)
-    if layout.has_optional_settings:
-        lacking = is_unset[roles.seeds].any(axis=1) | is_unset.all(axis=1)
-        if n := int((lacking & ~is_dropped).sum()):
-            names = listed(roles.seeds or roles.points)
-            notes.append(f"left out: {_count(n)} without {names}, such as the parent of a sweep")
-        is_dropped |= lacking
-    frame = frame[~is_dropped.to_numpy()].copy()
-    if frame.empty:
-        raise UserError(f"no run has values for {roles.options}. Pass other columns")
-    for name in (*roles.points, *roles.seeds):
-        if not layout.has_optional_settings and (is_empty := frame[name] == "").any():
-            raise UserError(
-                f"column {name!r} has no value in row {is_empty.idxmax()}: fill it in, or remove the row"
-            )
-        tidy = canonical if name in roles.seeds else lambda cell: _level(cell, cells.decimal)
-        frame[name] = frame[name].map({cell: tidy(cell) for cell in frame[name].unique()})
-    return replace(cells, frame=frame, usual_decimal=cells.decimal), notes
-
-
-def _level(cell: str, decimal: str | None) -> str:
-    """Return a point's value with a decimal point, because commas separate the values in labels."""
-    return (
-        cell.replace(",", ".")
-        if decimal == "," and UNGROUPED[","].fullmatch(cell)
-        else cell or UNSET
-    )
-
-
-def _count(n: int, kind: str = "") -> str:
-    return f"{n:,} {kind}".rstrip() + (" run" if n == 1 else " runs")
 
 
 def _runs(
@@ -307,11 +269,12 @@ def _runs(
     seeds = rows.groupby(roles.seeds).ngroup().tolist() if roles.seeds else range(len(rows))
     states = rows[roles.state].str.lower().tolist() if roles.state else [""] * len(rows)
     factors = [PREFIX.sub("", name, 1) if PREFIX.match(name) else name for name in roles.points]
+    settings = [_values_of(rows[name].unique().tolist()) for name in roles.points]
     runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
     for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
         state = _state(states[index])
         values = {metric: column[index] for metric, column in reduced.values.items()}
-        point = dict(zip(factors, map(_value, levels), strict=True))
+        point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
         run = replace(
             NOT_SIMULATED,
             run_id=str(index),
@@ -345,6 +308,19 @@ def _state(word: str) -> str:
     if word in layouts.FAILED:
         return "failed"
     return word if word in layouts.UNFINISHED else "finished"
+
+
+def _values_of(levels: Sequence[str]) -> dict[str, float | str | None]:
+    """Return the value of each level of a setting. Among numbers, `None` and `NA` are no texts.
+
+    >>> _values_of(["3", "NA"]), _values_of(["auto", "None"])
+    ({'3': 3, 'NA': None}, {'auto': 'auto', 'None': 'None'})
+    """
+    values: dict[str, float | str | None] = {level: _value(level) for level in levels}
+    texts = [level for level, value in values.items() if isinstance(value, str)]
+    if len(texts) == 1 < len(levels) and is_missing(texts[0]):
+        values[texts[0]] = None
+    return values
 
 
 def _value(cell: str) -> float | str:

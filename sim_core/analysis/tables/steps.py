@@ -75,7 +75,7 @@ def _of_several_rows(
     notes = [
         f"{what}: {len(frame):,} rows are {'steps' if step else 'parts'} of {len(last):,} runs"
     ]
-    on_last_step = ""
+    on_last_step, warnings = "", []
     values: dict[str, list[float]] = {}
     courses: dict[str, list[Course | None]] = {}
     for metric in metrics:
@@ -92,6 +92,11 @@ def _of_several_rows(
         if expression is None and not step:
             notes.append(f"values are means over {members}")
             values[metric] = numbers.groupby(run).mean().tolist()
+            if n_empty := int(numbers.isna().sum()):
+                warnings.append(
+                    f"{name} has no value in {n_empty:,} of {len(numbers):,} rows, first in data "
+                    f"row {numbers.isna().idxmax()}. The means of the runs leave these out"
+                )
             continue
         groups = numbers.groupby([run, at])
         if reading.is_averaged and groups.nunique().max() > 1:
@@ -117,7 +122,7 @@ def _of_several_rows(
         values[metric] = np.array(found, dtype=np.float64).tolist()
         if expression.carries_forward(int(ends.min()) + 1, horizon):
             notes.append(f"in {metric}, runs that stopped early keep their last value")
-    n_early, warnings = int((ends < ends.max()).sum()), []
+    n_early = int((ends < ends.max()).sum())
     if courses and 0 < 2 * n_early <= len(ends):
         warnings.append(
             f"{n_early:,} of {len(ends):,} runs end before {step} {ends.max():g}, the first at "

@@ -64,6 +64,11 @@ class Structure:
         codes, cells = pd.factorize(self._frame[name])
         return np.array([number_in(cell, self._decimal) for cell in cells], np.float64)[codes]
 
+    def is_whole(self, name: str) -> bool:
+        """Return whether every cell of a column is a whole number."""
+        numbers = self.numbers(name)
+        return bool(np.isfinite(numbers).all() and (numbers % 1 == 0).all())
+
     def n_blocks(self, names: Sequence[str]) -> int:
         """Return the number of stretches of rows that agree in these columns."""
         return 1 + int(np.count_nonzero(np.diff(self.codes(names))))

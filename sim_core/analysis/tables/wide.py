@@ -14,6 +14,7 @@ from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.analysis.tables.request import ROW, Request
+from quorumlab.sim_core.analysis.tables.row_numbers import counts_the_rows
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
 
@@ -55,6 +56,7 @@ def _methods(cells: Cells, request: Request) -> list[str]:
     """Return the columns of the methods, if the table evidently has one for each."""
     seeds = [name for name in request.seeds if name != ROW or cells.find(ROW)]
     keys = [*named(layouts.IDENTIFIERS, cells.names), *cells.columns(seeds)]
+    keys += [name for name in cells.names[:1] if counts_the_rows(cells, name)]
     methods = [name for name in cells.numeric if name not in keys]
     rest = [name for name in cells.names if name not in (*methods, *keys)]
     texts = [name for name in rest if cells.frame[name].nunique() > 1]
@@ -118,7 +120,7 @@ def _of_replicates(
     parts = [rest.assign(**{kind: number}, **own) for number, own in columns.items()]
     note = f"a column for each of {len(parts)} {kind}s"
     long = replace(cells, frame=pd.concat(parts).fillna(""), notes=(*cells.notes, note))
-    found = [name for name in next(iter(columns.values())) if not name.startswith("train_")]
+    found = [name for name in next(iter(columns.values())) if not named("train_.*", [name])]
     seeds = request.seeds
     if kind in ("fold", "seed", "replicate") and (request.points or seeds):
         seeds = (*seeds, kind)
