@@ -10,7 +10,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from contextvars import ContextVar
 from logging.handlers import RotatingFileHandler, WatchedFileHandler
 from pathlib import Path
@@ -21,9 +21,9 @@ from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.schema import Frozen
+from quorumlab.tasks.monitoring.callers_logging import ROOT, also_logging_to
 
 Log = logging.Logger | logging.LoggerAdapter[logging.Logger]
-ROOT = logging.getLogger("quorumlab")
 LOG = logging.getLogger("quorumlab.worker")
 FILE = "quorumlab.log"
 BACKUPS = 5
@@ -154,12 +154,6 @@ def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[N
         ROOT.warning("cannot write the log in %s: %s", folder, error)
     file.setFormatter(make_formatter(settings.format))
     file.addFilter(RecordFilter(target.experiment))
-    level = ROOT.level
-    ROOT.setLevel(settings.level)
-    ROOT.addHandler(file)
-    try:
+    file.setLevel(settings.level)
+    with closing(file), also_logging_to(file):
         yield
-    finally:
-        ROOT.removeHandler(file)
-        file.close()
-        ROOT.setLevel(level)

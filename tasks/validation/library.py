@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import warnings
 from collections.abc import Callable, Iterator
@@ -20,6 +21,8 @@ def imported_quietly() -> Iterator[Any]:
         warnings.simplefilter("ignore")
         import great_expectations
 
+        # It sets this one to INFO, which would reach a caller who has asked for warnings only.
+        logging.getLogger("great_expectations.data_context.types.base").setLevel(logging.NOTSET)
         yield great_expectations
 
 

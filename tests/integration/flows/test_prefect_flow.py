@@ -1,5 +1,7 @@
 """Experiments on a Prefect server of the user's, and inside the user's flows."""
 
+import logging
+import math
 import ssl
 import subprocess
 from threading import Thread
@@ -43,6 +45,22 @@ def test_run_in_a_deployed_flow_is_a_subflow_whatever_its_size(tmp_path, monkeyp
     with get_client(sync_client=True) as client:
         subflows = client.read_flow_runs(flow_run_filter=below)
     assert sorted(run.state_name for run in subflows) == ["Completed", "Failed"]
+
+
+@pytest.mark.nightly
+@pytest.mark.usefixtures("prefect_here")
+def test_the_log_file_does_not_flood_a_flow_of_the_user(tmp_path, caplog):
+    (tmp_path / "m.py").write_text("def f(seed, x=4): return {'y': 1 / x}")
+    options = {"model": f"{tmp_path}/m.py:f", "workspace": tmp_path / "w", "quiet": True}
+
+    @flow
+    def mine():
+        quorumlab.run(*QUICK, "validation=strict", parameters={"x": [1, 2, math.inf]}, **options)
+
+    mine()
+    assert "run finished" in (tmp_path / "w/logs/quorumlab.log").read_text()
+    below_warning = [record for record in caplog.records if record.levelno < logging.WARNING]
+    assert {record.name.partition(".")[0] for record in below_warning} <= {"prefect"}
 
 
 def test_health_check_trusts_the_certificate_that_prefect_trusts(tmp_path):

@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import logging
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from logging.handlers import BufferingHandler
 from pathlib import Path
 
 import pytest
@@ -13,7 +15,7 @@ import pytest
 from quorumlab.sim_core.config import LoggingConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.monitoring import logs
-from quorumlab.tasks.monitoring.logs import LogTarget, about_run, open_log
+from quorumlab.tasks.monitoring.logs import ROOT, LogTarget, about_run, open_log
 
 LOG = logging.getLogger("quorumlab.tests")
 
@@ -61,3 +63,52 @@ def test_frequent_messages_are_sampled(tmp_path: Path) -> None:
         for number in range(1_000):
             LOG.info("message %d", number)
     assert len((tmp_path / "quorumlab.log").read_text().splitlines()) == 100 + 9
+
+
+@pytest.fixture
+def callers_handler() -> Iterator[BufferingHandler]:
+    """Return a handler for a program to install. Its loggers are restored afterwards."""
+    handler, loggers = BufferingHandler(100), [logging.root, ROOT, LOG]
+    levels = [logger.level for logger in loggers]
+    yield handler
+    for logger, level in zip(loggers, levels, strict=True):
+        logger.removeHandler(handler)
+        logger.setLevel(level)
+
+
+@pytest.mark.parametrize("with_handler", ["", "quorumlab"])
+@pytest.mark.parametrize("with_level", ["", "quorumlab", "quorumlab.tests"])
+@pytest.mark.parametrize("level", ["DEBUG", "WARNING", "ERROR"])
+def test_calling_program_gets_what_it_gets_without_the_file(
+    tmp_path: Path,
+    callers_handler: BufferingHandler,
+    with_handler: str,
+    with_level: str,
+    level: str,
+) -> None:
+    def received() -> list[str]:
+        callers_handler.flush()
+        for each in (logging.DEBUG, logging.INFO, logging.WARNING):
+            LOG.log(each, "a message")
+        return [record.levelname for record in callers_handler.buffer]
+
+    logging.getLogger(with_handler).addHandler(callers_handler)
+    logging.getLogger(with_level).setLevel(level)
+    usual = received()
+    with open_log(target(tmp_path, LoggingConfig())):
+        assert received() == usual
+    assert received() == usual
+    if with_level != LOG.name:
+        lines = (tmp_path / "quorumlab.log").read_text().splitlines()
+        assert [line.split()[1] for line in lines] == ["INFO", "WARNING"]
+
+
+def test_experiments_of_threads_may_end_in_any_order(tmp_path: Path) -> None:
+    before = ROOT.level, ROOT.propagate, list(ROOT.handlers)
+    with ExitStack() as first, ExitStack() as second:
+        first.enter_context(open_log(target(tmp_path / "a", LoggingConfig())))
+        second.enter_context(open_log(target(tmp_path / "b", LoggingConfig())))
+        first.close()
+        LOG.info("still written")
+    assert "still written" in (tmp_path / "b/quorumlab.log").read_text()
+    assert (ROOT.level, ROOT.propagate, ROOT.handlers) == before
