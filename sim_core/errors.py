@@ -7,6 +7,7 @@ it with the message's fields, `LedgerFull(reason=...)`, or with your own text.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from enum import StrEnum
 from typing import Any, ClassVar
 
@@ -75,6 +76,11 @@ class QuorumlabError(Exception):
         if "advice" in own:
             whole = problem + advice if advice[0] == "\n" else f"{as_sentence(problem)} {advice}"
         super().__init__(whole)
+
+    def for_command(self, arguments: Sequence[str]) -> QuorumlabError:
+        """Return the error as the command line shows it. Its advice may use the command's arguments."""
+        del arguments
+        return self
 
 
 class UserError(QuorumlabError):

@@ -56,7 +56,8 @@ def main() -> None:
         label = (
             "interrupted" if is_stopped else "failed" if isinstance(error, RunFailed) else "error"
         )
-        text = str(error) or str(Interrupted())
+        told = error.for_command(arguments) if isinstance(error, QuorumlabError) else error
+        text = str(told) or str(Interrupted())
         show_error(f"quorumlab: {label}: {text}")
         leave(error.exit_code if isinstance(error, QuorumlabError) else Interrupted.exit_code)
     except Exception as error:  # noqa: BLE001 - from a library, or a bug

@@ -23,7 +23,7 @@ from quorumlab.flows.config.hydra_config import (
     unresolved,
 )
 from quorumlab.flows.config.hydra_errors import explained
-from quorumlab.flows.config.overrides import as_name, override_value, quote_paths, refuse_hostile
+from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.tables import with_reading_of_scenarios, with_table_of_draws
@@ -151,7 +151,7 @@ def _own_overrides(
 ) -> list[list[str]]:
     """Return the overrides of each point that `_points` makes."""
     pairs = itertools.product(sweeps, study.values() or [[]])
-    return [[*sweep, *map(quote_paths, settings)] for sweep, settings in pairs]
+    return [[*sweep, *map(for_hydra, settings)] for sweep, settings in pairs]
 
 
 def _with_design(
@@ -280,7 +280,7 @@ def _sweeps(
     params = [f"{key}={value}" for key, value in (settings["sweeper"]["params"] or {}).items()]
     refuse_hostile(params, source="hydra.sweeper.params: ")
     if params:
-        sweeps = expand([*map(quote_paths, params), *overrides])
+        sweeps = expand([*map(for_hydra, params), *overrides])
     else:
         sweeps = typed if multirun or len(typed) > 1 else [overrides]
     return [word for word in sweeps[0] if all(word in sweep for sweep in sweeps)], sweeps
@@ -325,7 +325,7 @@ def _points(
             if not own and not settings and not label:
                 continue
             with in_point(label):
-                values, _ = load_values(config_name, [*sweep, *map(quote_paths, settings)])
+                values, _ = load_values(config_name, [*sweep, *map(for_hydra, settings)])
                 changed = changed_settings(base, experiment_config(values))
             name = "_".join(filter(None, [label, *(_short(word, later) for word in own)]))
             points.append((name, changed))

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import itertools
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Self
 
+from quorumlab.flows.config.names import as_typed_key
 from quorumlab.flows.config.overrides import not_data, override_value
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import copied
@@ -41,7 +42,12 @@ Rows = Sequence[Sequence[Given]]
 
 def set_key(values: dict[str, Any], key: str, value: Any) -> None:
     """Set a dotted key of a configuration, with the sections that it lacks."""
-    *sections, name = key.split(".")
+    set_names(values, key.split("."), value)
+
+
+def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
+    """Do what `set_key` does for the names of a key, which may have dots of their own."""
+    *sections, name = names
     for section in sections:
         if not isinstance(values.get(section), dict):
             values[section] = {}
@@ -56,5 +62,10 @@ def as_typed(rows: Rows) -> list[str]:
         columns.setdefault(word.key, {})[str(word)] = None
     grid = itertools.islice(itertools.product(*columns.values()), len(rows) + 1)
     if list(grid) == list(map(tuple, rows)):
-        return [f"{k}={','.join(w[len(k) + 1 :] for w in words)}" for k, words in columns.items()]
-    return [f"+points.p{n}={override_value(list(map(str, row)))}" for n, row in enumerate(rows, 1)]
+        return [_typed(key, words) for key, words in columns.items()]
+    points = ([_typed(word.key, [word]) for word in row] for row in rows)
+    return [f"+points.p{n}={override_value(point)}" for n, point in enumerate(points, 1)]
+
+
+def _typed(key: str, words: Iterable[str]) -> str:
+    return f"{as_typed_key(key)}={','.join(word[len(key) + 1 :] for word in words)}"

@@ -20,9 +20,10 @@ from hydra.errors import MissingConfigException
 from omegaconf import MISSING, OmegaConf
 from pydantic import BaseModel, ValidationError
 
-from quorumlab.flows.config.given import Given, set_key
+from quorumlab.flows.config.given import Given, set_key, set_names
 from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
+from quorumlab.flows.config.names import is_foreign, names_in, with_readable_key
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
 from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
@@ -152,14 +153,14 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     """Return what Hydra merges of files and overrides.
 
     That takes a fifth of a second. The points of a sweep mostly differ in plain values, which are set on
-    a copy of the cached composition. So are keys with letters that Hydra's grammar lacks.
+    a copy of the cached composition. So are keys with signs that Hydra's grammar lacks.
 
     Raises:
         HydraException: as `hydra.compose` does.
     """
     given = [word for word in overrides if isinstance(word, Given)]
     overrides = adding_parameters([word for word in overrides if not isinstance(word, Given)])
-    foreign = [w for w in overrides if w.startswith("++") and not w.partition("=")[0].isascii()]
+    foreign = [w for w in overrides if w.startswith("+") and is_foreign(w)]
     overrides = [word for word in overrides if word not in foreign]
     others = tuple(word for word in overrides if not _is_plain(word))
     keys = [word.partition("=")[0].lstrip("+~") for word in overrides]
@@ -174,7 +175,7 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
         found = _compose(config_name, tuple(overrides))  # or Hydra says what is wrong
         values = copied(found.values)
     for word in foreign:
-        set_key(values, word.lstrip("+").partition("=")[0], _value_of(word))
+        set_names(values, names_in(word), _value_of(word))
     for each in given:
         set_key(values, each.key, each.value if each.is_inert else None)
     return Composition(values, found.hydra)
@@ -216,8 +217,7 @@ def _plain_value_of(override: str) -> Any:
 
 
 def _value_of(override: str) -> Any:
-    key, _, text = override.partition("=")
-    parsed = OverridesParser.create().parse_override(override if key.isascii() else f"key={text}")
+    parsed = OverridesParser.create().parse_override(with_readable_key(override))
     if parsed.is_sweep_override():
         raise ConfigurationError(
             f"{shown(override.lstrip('+'))}: add -m to sweep over these values"

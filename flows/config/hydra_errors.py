@@ -9,14 +9,16 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from hydra.errors import HydraException
+from hydra.errors import HydraException, OverrideParseException
 from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 from yaml import YAMLError  # type: ignore[import-untyped]
 
+from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.overrides import hydra_advice
 from quorumlab.flows.config.own_models import how_to_choose, registered_models
 from quorumlab.flows.config.project_files import files_read, leaves
+from quorumlab.flows.config.quoting import UnreadableValue, has_open_bracket, is_readable
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import experiment_config
@@ -27,8 +29,7 @@ MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
 UNKNOWN_KEY = re.compile(r"Could not override '([^']+)'")
 NOT_UNDERSTOOD = re.compile(
-    r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
-    r"|(?:mismatched|extraneous) input '(.*?)' expecting"
+    r"LexerNoViableAltException|no viable alternative at input|(mismatched|extraneous) input|missing EQUAL"
 )
 """Hydra's messages for an override that it cannot read."""
 
@@ -43,6 +44,8 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
     try:
         yield
     except (HydraException, OmegaConfBaseException) as error:
+        if isinstance(error, HydraException):
+            _refuse_unreadable(overrides, error)
         keys = tuple(UNKNOWN_KEY.findall(_text_of(error))[:1])
         advice = _for_own_model(overrides, *keys)
         raise ConfigurationError(
@@ -54,6 +57,20 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
         raise ConfigurationError(
             f"cannot be understood: {given}: {shortened(reason, MAX_MESSAGE)}"
         ) from error
+
+
+def _refuse_unreadable(overrides: Sequence[str], error: Exception) -> None:
+    """Raise the error for the overrides that Hydra's grammar does not take, if there are any."""
+    typed = [word.lstrip("+") for word in overrides if not isinstance(word, Given)]
+    wrong = [word for word in typed if not is_readable(word.partition("=")[2])]
+    for word in wrong:
+        if has_open_bracket(word.partition("=")[2]):
+            raise ConfigurationError(
+                f"cannot be understood: {shown(word)}: a bracket is not closed. Close it. If the "
+                "shell has split the value at a space, put all of KEY=VALUE in single quotes"
+            ) from error
+    if wrong:
+        raise UnreadableValue(wrong) from error
 
 
 def _for_own_model(overrides: Sequence[str], key: str = "") -> str:
@@ -90,13 +107,23 @@ def _describe_hydra(error: Exception) -> str:
         elif near := _nearest(key):
             hint = did_you_mean([repr(near)])
         return f"unknown key {shown(key)}; {hint}"
-    if (given := NOT_UNDERSTOOD.search(text)) is not None:
-        return (
-            f"cannot be understood: {shown(given[1] or given[2] or given[3])}: put a value with "
-            "special characters or spaces in quotes, as in 'KEY=\"VALUE\"'"
-        )
+    if NOT_UNDERSTOOD.search(text) and isinstance(error, OverrideParseException):
+        return _describe_key(error.override.lstrip("+"))
     advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"
     return shortened(re.sub(advice, "", text).removeprefix("In 'config': "), MAX_MESSAGE)
+
+
+def _describe_key(override: str) -> str:
+    """Say what is wrong with an override whose value Hydra could read."""
+    key, equals, _ = override.partition("=")
+    if not equals:
+        return (
+            f"cannot be understood: {shown(override)}: expected KEY=VALUE. If the shell has split "
+            "an override at a space, put all of it in single quotes"
+        )
+    near = _nearest(key)
+    hint = did_you_mean([repr(near)]) if near else "quorumlab run --cfg job shows all keys"
+    return f"unknown key {shown(key)}; {hint}"
 
 
 @lru_cache

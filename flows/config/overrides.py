@@ -18,6 +18,7 @@ from typing import Any
 
 from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.models import interpreter
+from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
 from quorumlab.sim_core.compat.commands import LAWS
@@ -91,7 +92,12 @@ def check_overrides(
         f"{name[1]}'{name[2]}'" if (name := NUMERIC_NAME.fullmatch(word)) else word
         for word in others
     ]
-    return [quote_expressions(quote_paths(quote_options(override))) for override in others], field
+    return [quote_expressions(for_hydra(quote_options(override))) for override in others], field
+
+
+def for_hydra(override: str) -> str:
+    """Return an override of a command, a point or a sweep, with the quotes that Hydra needs and knows."""
+    return quote_paths(without_quoted_names(override))
 
 
 def quote_options(override: str) -> str:

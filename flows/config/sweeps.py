@@ -12,6 +12,7 @@ from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.override_parser.types import Override, RangeSweep
 
 from quorumlab.flows.config.hydra_errors import explained, owners_of
+from quorumlab.flows.config.names import with_readable_key
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import listed, shortened
@@ -86,9 +87,9 @@ def is_choice(override: str) -> bool:
 
 def _alternatives(override: str) -> list[str]:
     """Return an override for each value of a sweep."""
-    key, _, value = override.partition("=")
+    key = override.partition("=")[0]
     parser = OverridesParser.create(config_loader=GlobalHydra.instance().config_loader())
-    (parsed,) = parser.parse_overrides([override if key.isascii() else f"key={value}"])
+    (parsed,) = parser.parse_overrides([with_readable_key(override)])
     if not parsed.is_sweep_override():
         return [override]
     return [f"{key}={each}" for each in itertools.islice(_values(parsed), MAX_COMBINATIONS + 1)]

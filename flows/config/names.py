@@ -1,0 +1,84 @@
+"""Keys of overrides with signs that Hydra's grammar lacks, such as `parameters.p.Birth rate`.
+
+A model names its parameters as it likes, but Hydra reads only keys of ASCII letters, digits, `_` and `-`.
+So Hydra gets only the value of such a *foreign* override, and we set the key afterwards.
+
+A name may be written as it is, or in quotes: `parameters.p."Birth rate"`. It needs the quotes only if it
+has `=` or `.`, or ends with a space. All code splits overrides at these signs, so until the key is set they
+are replaced by signs that look alike.
+"""
+
+from __future__ import annotations
+
+import re
+
+_WORD = r"(?:[A-Za-z_$][\w$-]*|0|[1-9]\d*)"
+OF_HYDRA = re.compile(rf"\+*{_WORD}(\.{_WORD})*\s*", re.ASCII)
+IN_A_SECTION = re.compile(r"\+*\w+\.")
+"""Without it, `/` and `@` in a key choose a group and its place."""
+QUOTED_NAME = r""""(?:[^"\\]|\\.)+"|'(?:[^'\\]|\\.)+'"""
+NAME = re.compile(rf"\.(?:(?P<quoted>{QUOTED_NAME})(?=[.=])|[^.=]*)")
+SIGNS, STAND_INS = "=.", "\N{FULLWIDTH EQUALS SIGN}\N{ONE DOT LEADER}"
+LAST_SPACE = "\N{SYMBOL FOR SPACE}"
+
+
+def is_foreign(override: str) -> bool:
+    """Return whether Hydra cannot read the key of an override.
+
+    >>> [is_foreign(key) for key in ("parameters.km/h=1", "β=1", "policy@later.policy=lax", "a.b=1")]
+    [True, True, False, False]
+    """
+    key = override.partition("=")[0]
+    return not key.isascii() or bool(IN_A_SECTION.match(key) and not OF_HYDRA.fullmatch(key))
+
+
+def with_readable_key(override: str) -> str:
+    """Return an override from which Hydra's parser can read the value."""
+    _, equals, value = override.partition("=")
+    return f"key={value}" if equals and is_foreign(override) else override
+
+
+def without_quoted_names(override: str) -> str:
+    """Return an override whose key has no quotes around its names.
+
+    >>> without_quoted_names('parameters.p."Birth rate"="a.b"')
+    'parameters.p.Birth rate="a.b"'
+    """
+    if (section := IN_A_SECTION.match(override)) is None:
+        return override
+    end = section.end() - 1
+    key = override[:end]
+    while name := NAME.match(override, end):
+        key += f".{_with_stand_ins(name['quoted'])}" if name["quoted"] else name[0]
+        end = name.end()
+    return key + override[end:]
+
+
+def _with_stand_ins(quoted: str) -> str:
+    name = re.sub(r"""\\(["'\\])""", r"\1", quoted[1:-1]).translate(str.maketrans(SIGNS, STAND_INS))
+    return re.sub(r" \Z", LAST_SPACE, name)
+
+
+def names_in(override: str) -> list[str]:
+    """Return the names that the key of an override consists of, as the model spells them.
+
+    >>> names_in(without_quoted_names('++parameters."a=b.c "=1'))
+    ['parameters', 'a=b.c ']
+    """
+    signs = str.maketrans(STAND_INS + LAST_SPACE, SIGNS + " ")
+    key = override.partition("=")[0].lstrip("+").rstrip(" ")
+    return [name.translate(signs) for name in key.split(".")]
+
+
+def as_typed_key(key: str) -> str:
+    """Return a dotted key with quotes around the names that need them on a command line.
+
+    >>> print(as_typed_key("parameters.Birth rate"), as_typed_key("parameters.P(x=1)"))
+    parameters.Birth rate parameters."P(x=1)"
+    """
+    names = []
+    for name in key.split("."):
+        needs_quotes = "=" in name or name.endswith(" ") or name.startswith(("'", '"'))
+        escaped = re.sub(r'["\\]', r"\\\g<0>", name)
+        names.append(f'"{escaped}"' if needs_quotes else name)
+    return ".".join(names)
