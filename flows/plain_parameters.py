@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
+import sys
 from collections import Counter
 from collections.abc import Iterator, KeysView, Mapping, Sequence, ValuesView
 from dataclasses import dataclass, field
@@ -19,6 +20,7 @@ from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.worker.calling.arguments import REPLACE
+from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed, shortened
 
 SEEDS = ("seed", "rng")
@@ -75,7 +77,13 @@ class Parameters:
             return [value | {REPLACE: True} if type(value) is dict else value for value in values]
         if all(_is_literal(value) and len(repr(value)) <= MAX_LITERAL for value in values):
             self.literals.append(name)
-            return list(map(repr, values))
+            return list(map(as_literal, values))
+        if len(values) > 1 and all(type(value) in (int, float) for value in values):  # with nan
+            text = (
+                f"{name} has nan, so tables and charts show all its values as texts. "
+                "If the model allows it, use None for no value, or math.inf for no limit"
+            )
+            print(f"quorumlab: warning: {text}", file=sys.stderr)
         labels = _labels_of(values)
         self.choices[name] = dict(zip(labels, values, strict=True))
         return labels
@@ -135,7 +143,7 @@ def _expect_full(table: Any) -> None:
 
 
 def _is_scalar(value: Any) -> bool:
-    return type(value) in SCALARS and (type(value) is not float or math.isfinite(value))
+    return type(value) in SCALARS and (type(value) is not float or not math.isnan(value))
 
 
 def _is_json(value: Any) -> bool:

@@ -16,7 +16,7 @@ PARSE_ATTEMPTS = 100
 CHUNK_BYTES = 2**18
 
 
-canonical_json = json.JSONEncoder(sort_keys=True, separators=(",", ":"), allow_nan=False).encode
+canonical_json = json.JSONEncoder(sort_keys=True, separators=(",", ":")).encode
 
 
 def content_hash(value: Any) -> str:

@@ -32,7 +32,11 @@ class Frozen(BaseModel):
     """Base of all configuration: immutable, no unknown keys, no infinities."""
 
     model_config = ConfigDict(
-        frozen=True, extra="forbid", allow_inf_nan=False, use_attribute_docstrings=True
+        frozen=True,
+        extra="forbid",
+        allow_inf_nan=False,
+        ser_json_inf_nan="constants",  # where a field allows infinity, it must not become null
+        use_attribute_docstrings=True,
     )
 
 

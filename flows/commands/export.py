@@ -28,6 +28,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.models.external.worker.protocol import valid_json
 from quorumlab.sim_core.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
@@ -83,9 +84,9 @@ def _write_files(
     config = readable_config(experiment)
     results = collect_results(ledger, name)
     (target / "ledger").mkdir(parents=True)
-    described = experiment.model_dump(mode="json")
+    described = experiment.model_dump()
     described["config"] = config.model_dump(mode="json", exclude={"workspace"})
-    write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
+    write_whole(target / "experiment.json", valid_json(described, indent=2))
     write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
     write_steps(
         target / "steps.parquet",

@@ -105,7 +105,7 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
     _expect_shares(cells, name, key, default, numbers, source)
     values: list[Any] = []
     for row, cell, number in zip(column.index, column, numbers, strict=True):
-        if cell and not math.isfinite(number):
+        if cell and math.isnan(number):
             raise ConfigurationError(
                 f"{source}: column {name!r} has {shown(cell)} in data row {row}. Give it a number"
             )

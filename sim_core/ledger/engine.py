@@ -42,6 +42,7 @@ from quorumlab.sim_core.ledger.sqlite_files import (
 )
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.machine.operating_system import is_on_network
+from quorumlab.sim_core.text.infinity import with_raw_infinity
 from quorumlab.sim_core.text.messages import shortened
 
 LOG = logging.getLogger("quorumlab.ledger")
@@ -203,6 +204,11 @@ def as_json(value: Any) -> str:
     return msgspec.json.encode(value).decode()
 
 
+def settings_as_json(value: Any) -> str:
+    """Return the text of a JSON column that may hold settings, which keep an infinite value."""
+    return as_json(with_raw_infinity(value))
+
+
 def _sqlite_engine(
     path: Path, settings: SqliteLedger, *, as_it_is: bool = False, read_from: Path | None = None
 ) -> Engine:
@@ -213,7 +219,7 @@ def _sqlite_engine(
         connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(
         f"sqlite:///{path}",
-        json_serializer=as_json,
+        json_serializer=settings_as_json,
         json_deserializer=read_json,
         execution_options={"read_from": read_from},
         **connections,
@@ -261,7 +267,7 @@ def _set_clock(connection: Connection, seconds: float | None) -> None:
 def _postgres_engine(settings: PostgresLedger) -> Engine:
     engine = create_engine(
         make_url(postgres_url(settings)).set(drivername="postgresql+psycopg"),
-        json_serializer=as_json,
+        json_serializer=settings_as_json,
         pool_size=settings.pool_size,
         max_overflow=settings.max_overflow,
         pool_recycle=RECYCLE_SECONDS,

@@ -27,7 +27,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects import sqlite
 
-from quorumlab.sim_core.ledger.engine import as_json
+from quorumlab.sim_core.ledger.engine import settings_as_json
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs, read_json
 from quorumlab.sim_core.ledger.tables import (
     EXPERIMENT_RUNS,
@@ -75,7 +75,7 @@ OWN_COLUMNS: dict[str, ColumnElement[Any]] = {
 
 def with_draw(settings: str, drawn: Drawn | None) -> str:
     """Return the text of a run's settings, given that of its point."""
-    return f"{settings[:-1]}{BEFORE_DRAW}{as_json(drawn)}}}" if drawn else settings
+    return f"{settings[:-1]}{BEFORE_DRAW}{settings_as_json(drawn)}}}" if drawn else settings
 
 
 def _read_settings(text: Any, read_once: Callable[[Any], Any]) -> Any:

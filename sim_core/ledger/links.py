@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 
 from quorumlab.sim_core.ledger.attempts import Attempt, attempts_at
 from quorumlab.sim_core.ledger.choice import can_append, is_own_result, to_simulate, with_result
-from quorumlab.sim_core.ledger.engine import as_json
+from quorumlab.sim_core.ledger.engine import settings_as_json
 from quorumlab.sim_core.ledger.experiments import with_draw
 from quorumlab.sim_core.ledger.transactions import execute_many
 from quorumlab.sim_core.runs.run_row import State
@@ -90,7 +90,7 @@ def _add_runs(connection: Connection, specs: Sequence[RunSpec]) -> None:
     """Add the first attempts at runs."""
     points = {id(spec.config): spec for spec in specs}  # the runs of a point share their settings
     settings = {
-        key: (as_json(spec.model.identity(spec.config)), spec.model.version())
+        key: (settings_as_json(spec.model.identity(spec.config)), spec.model.version())
         for key, spec in points.items()
     }
     rows = [

@@ -46,7 +46,7 @@ class _Row(BaseModel):
 class _Point(_Row):
     label: Label
     settings: dict[str, Any]
-    values: dict[str, str | int | float | bool | None] = {}
+    values: dict[str, str | int | Annotated[float, Field(allow_inf_nan=True)] | bool | None] = {}
     proposals: list[dict[str, list[Any]]] = []
     failed: list[int] = []
 

@@ -57,16 +57,21 @@ class Factor:
     @cached_property
     def is_number(self) -> bool:
         """Whether all values are numbers. Infinity is the largest one, as for a capacity without a limit."""
-        return all(
-            isinstance(value, int | float) and not isinstance(value, bool) and value == value
-            for value in self.values
-        )
+        return all(map(_is_number, self.values))
 
     @cached_property
     def levels(self) -> tuple[Any, ...]:
-        """Distinct values: sorted if numeric, otherwise in the order of the points."""
+        """Distinct values: sorted if numeric, otherwise in the order of the points.
+
+        None follows the numbers. It may mean no limit, off or automatic, so it has no place on their axis.
+
+        >>> Factor("depth", (10, None, 2)).levels
+        (2, 10, None)
+        """
         found = tuple(dict.fromkeys(self.values))
-        return tuple(sorted(found)) if self.is_number else found
+        numbers = sorted(filter(_is_number, found))
+        others = [value for value in found if not _is_number(value)]
+        return (*numbers, *others) if others in ([], [None]) else found
 
     @cached_property
     def positions(self) -> list[float]:
@@ -101,6 +106,10 @@ class Factor:
             for n in range(least, 18)
             if len({f"{x:.{n}g}" for x in numbers}) == len(numbers) or n == 17
         )
+
+
+def _is_number(value: Any) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool) and value == value
 
 
 def varying_factors(points: Sequence[PointResult]) -> list[Factor]:

@@ -157,6 +157,12 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
             warnings.append(
                 Doubt("text-for-flag", text, (key,), "Did you mean true, false or null?")
             )
+        if is_text and value.lstrip("+-") == "inf" and not isinstance(default, str):
+            text = f"{{subject}} is the text {value!r}"
+            advice = (
+                "For the number, write .inf in a YAML file, and inf without quotes in an override"
+            )
+            warnings.append(Doubt("text-for-number", text, (key,), advice))
         if is_text and name in owner.get("callables", ()):
             text = f"{key} is the text {{subject}}, but its default is a function or class."
             warnings.append(Doubt("text-for-function", text, (repr(value),)))

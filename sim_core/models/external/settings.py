@@ -3,10 +3,20 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, ClassVar, Literal
 
-from pydantic import AfterValidator, Field, JsonValue, model_validator
+from pydantic import (
+    AfterValidator,
+    Field,
+    JsonValue,
+    TypeAdapter,
+    ValidationError,
+    ValidatorFunctionWrapHandler,
+    WrapValidator,
+    model_validator,
+)
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
@@ -14,8 +24,10 @@ from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.models.external.variables import HydraSection
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
+from quorumlab.sim_core.text.infinity import has_nan
 
 DEFAULT_STEPS = 100
+_ANY_NUMBERS = TypeAdapter(dict[str, JsonValue])
 Seeding = Literal["shared", "single", "separate"]
 """With `shared`, all generators got the same seed, as they did before 0.3.0. With `separate`, each
 has its own. `single` is for a model to which both give the same numbers, so its runs keep their keys."""
@@ -29,6 +41,17 @@ def _with_one_group(pattern: str) -> str:
     if n_groups != 1:
         raise ValueError(r"needs one pair of parentheses around the number, as in 'wait is (\S+)'")
     return pattern
+
+
+def _allowing_infinity(given: object, usual: ValidatorFunctionWrapHandler) -> object:
+    """Validate a model's parameters. Unlike our own settings, they may be infinite."""
+    with suppress(ValidationError):
+        return usual(given)
+    parameters = _ANY_NUMBERS.validate_python(given)
+    for name, value in parameters.items():
+        if has_nan(value):
+            raise ValueError(f"{name} cannot be nan. Use null for no value, or inf for no limit")
+    return parameters
 
 
 def _as_period(every: int) -> int:
@@ -77,7 +100,9 @@ class ExternalSettings(ModelSettings):
     """What a command without braces is. Defaults to `program` if it answers a request in a trial."""
     python: str | None = None
     """Python interpreter with the model's dependencies. Null is quorumlab's; `--model` takes the active virtual environment."""
-    parameters: dict[str, JsonValue] = Field(default_factory=dict)
+    parameters: Annotated[dict[str, JsonValue], WrapValidator(_allowing_infinity)] = Field(
+        default_factory=dict
+    )
     """Arguments passed to the model, apart from the seed."""
     parameter_file: Added[str | None] = None
     """A JSON, YAML, TOML, INI or Python file that the model reads. Each run gets a copy with its parameters."""

@@ -14,6 +14,8 @@ from quorumlab.sim_core.models.external.edits.document import (
     without_markers,
 )
 from quorumlab.sim_core.models.external.edits.text import decoded, spliced
+from quorumlab.sim_core.models.external.worker.protocol import valid_json
+from quorumlab.sim_core.text.infinity import has_nan
 
 DECODER = json.JSONDecoder()
 TOKEN = re.compile(r"[^\s,:]")
@@ -52,11 +54,13 @@ class JsonFile(Document):
         return end
 
     def _converted(self, value: Any, default: Any) -> Any:  # noqa: ARG002
-        json.dumps(value, allow_nan=False)  # raises for what JSON does not have
+        if has_nan(value):
+            raise ValueError("JSON has no nan")
+        json.dumps(value)  # raises for other values that JSON does not have
         return without_markers(value)
 
     def _written(self, edits: Edits) -> str:
-        new = [(*self._spans[path], json.dumps(value)) for path, value in edits.items()]
+        new = [(*self._spans[path], valid_json(value)) for path, value in edits.items()]
         body = spliced(self._text.body, new)
         self._expect(edits, json.loads(body))
         return body

@@ -15,6 +15,7 @@ from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request
 from quorumlab.sim_core.models.external.worker.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.models.external.worker.protocol import Values
+from quorumlab.sim_core.text.infinity import as_literal
 
 Lines = Iterator[str]
 MAX_REPORTED_STEPS = 200
@@ -140,7 +141,7 @@ class MainFunction:
 
     def _program(self) -> Lines:
         request = {key: self.request.get(key) for key in REQUEST_KEYS}
-        yield f"for result in answers({self.settings.program!r}, {request!r}):"
+        yield f"for result in answers({self.settings.program!r}, {as_literal(request)}):"
         yield "    step = result.get('step', 0)"
         yield f"    if not result.get('done') and {self._is_reported()}:"
         yield "        report_step(step, METRICS, result['metrics'], {'result': result['metrics']})"

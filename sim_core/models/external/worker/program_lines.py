@@ -18,7 +18,7 @@ from .checkpoints.state_file import (
     open_unnoticed,
 )
 from .messages import Request
-from .protocol import MAX_LINE_BYTES, Unusable
+from .protocol import MAX_LINE_BYTES, Unusable, valid_json
 
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
 CHECKPOINT = re.compile(rb'"checkpoint"\s*:\s*"')
@@ -40,10 +40,10 @@ def request_line(request: Request) -> Iterator[bytes]:
     """Yield the line for a request in pieces."""
     told, resume = {key: request.get(key) for key in REQUEST_KEYS}, request["resume"]
     if resume is None or "file" not in resume:
-        yield json.dumps(told).encode() + b"\n"
+        yield valid_json(told).encode() + b"\n"
         return
     told["resume"] = {"step": resume["step"], "state": ""}
-    before, quote, after = json.dumps(told).encode().rpartition(b'"')  # the state comes last
+    before, quote, after = valid_json(told).encode().rpartition(b'"')  # the state comes last
     yield before
     with open_unnoticed(resume["file"], "rb") as file:
         while piece := file.read(3 * PIECE_BYTES):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import re
 import traceback
 from collections.abc import Sequence
 from pathlib import Path
@@ -54,3 +56,16 @@ def format_error(raised: BaseException) -> str:
         )
     own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB, WORKER))]
     return "\n".join([text, *("  {}:{} in {}: {}".format(*frame) for frame in own[-MAX_FRAMES:])])
+
+
+def valid_json(value: Any, indent: int | None = None) -> str:
+    """Return JSON for any reader. Infinity is the number 1e999, since few take Python's word for it.
+
+    >>> print(valid_json({"beds": [10, float("-inf")], "name": "Infinity"}))
+    {"beds": [10, -1e999], "name": "Infinity"}
+    """
+    text = json.dumps(value, indent=indent)
+    if "Infinity" not in text:
+        return text
+    text_or_infinity = r'("[^"\\]*(?:\\.[^"\\]*)*")|Infinity'
+    return re.sub(text_or_infinity, lambda found: found[1] or "1e999", text)

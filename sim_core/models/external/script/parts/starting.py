@@ -23,6 +23,8 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
+from quorumlab.sim_core.models.external.worker.protocol import valid_json
+
 
 def expect_variables(*names: str) -> None:
     """Stop unless the variables are set that the run has copied from its command."""
@@ -131,7 +133,7 @@ def answers(command: str, request: dict[str, Any]) -> Iterator[dict[str, Any]]:
     )
     atexit.register(process.kill)
     with contextlib.suppress(BrokenPipeError):  # it answers without reading
-        os.write(process.stdin.fileno(), json.dumps(request).encode() + b"\n")
+        os.write(process.stdin.fileno(), valid_json(request).encode() + b"\n")
     for answer in map(json.loads, process.stdout):
         if "metrics" in answer:
             yield answer
