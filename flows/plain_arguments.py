@@ -103,8 +103,9 @@ class Arguments:
         rows = parameters.rows(is_exact=callable(self.model))
         _expect_once([*words, *rows[0]], [*self.overrides, *others])
         of_model = self._model_overrides(parameters)
-        if self.settings["name"] is not None and is_in_cells():
-            words.append("experiment.keep_old=true")  # a cell is edited and run again
+        is_edited_often = self.settings["name"] is not None and is_in_cells()
+        if is_edited_often or self._had_infinity_as_text(parameters):
+            words.append("experiment.keep_old=true")
         own = [word for word in self.overrides if word not in SWEEP_FLAGS]
         return [*self._orchestrator(), *of_model, *words, *own, *self._workspace()], rows
 
@@ -147,6 +148,18 @@ class Arguments:
             *(f"classes.{name}={override_value(at)}" for name, at in makers.items()),
         ]
 
+    def _had_infinity_as_text(self, parameters: Parameters) -> bool:
+        """Return whether release 0.5.0 has stored this experiment with labels in place of its numbers.
+
+        The same call makes other runs now, and must not fail because the name is taken.
+        """
+        numbers = parameters.columns.keys() - parameters.choices.keys()
+        infinite = [name for name in numbers if "inf" in repr(parameters.columns[name])]
+        if not infinite or not (place := self._place()).experiment:
+            return False
+        makers = place.stored_configs().get(place.experiment, {}).get("classes", {})
+        return any(makers.get(name, LITERAL) != LITERAL for name in infinite)
+
     def _place(self) -> Place:
         """Return where the results will be, as far as the arguments say."""
         values = {key_of(word): word.partition("=")[2].strip("'\"") for word in self.overrides}
@@ -181,7 +194,7 @@ def _expect_python(model: Any, names: Sequence[str]) -> None:
     for name in names:
         if "." in name or not (is_python or model in choices_of("model")):
             raise ConfigurationError(
-                f"parameters: {name} takes finite numbers, texts, and lists and dictionaries of them. "
+                f"parameters: {name} takes numbers, texts, and lists and dictionaries of them. "
                 "Other objects can only be whole arguments of a Python function or class"
             )
 

@@ -24,7 +24,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.records.stored import descriptions
-from quorumlab.sim_core.text.escaping import for_json, yaml_text
+from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
@@ -91,7 +91,7 @@ def write_results(
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
-        made = GeneratedFiles(session.folder, _hash([origin, words]))
+        made = GeneratedFiles(session.folder, content_hash([origin, words]))
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)
@@ -155,13 +155,6 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
             write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
     if report is not None:
         write_validation(session.folder, report, outcome.name)
-
-
-def _hash(origin: object) -> str:
-    try:
-        return content_hash(origin)
-    except ValueError:  # an infinite metric is too rare to look for one in every run first
-        return content_hash(for_json(origin))
 
 
 def steps_source(session: Session) -> StepsOf:

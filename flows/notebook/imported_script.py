@@ -25,7 +25,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import EnumType
 from functools import cached_property
-from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -36,9 +35,6 @@ from quorumlab.flows.notebook.cells import Cells
 from quorumlab.flows.notebook.definitions import globals_in
 from quorumlab.flows.notebook.script import Script, statements_in
 from quorumlab.flows.notebook.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
-from quorumlab.sim_core.folders.workspace import Workspace
-from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.models.external.settings import name_of
 
 ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt", "input", "stdin"})
 """With these, the top of a script reads what only its own process has."""
@@ -91,13 +87,6 @@ class ImportedScript:
         called = (node for name in names for node in self._definitions.get(name, ()))
         top = statements_in(ast.Module(self.script.imported, []), FUNCTIONS)
         return {*top, *(part for node in called for part in statements_in(node))}
-
-    def experiments_in(self, workspace: Path) -> dict[str, str]:
-        """Return the model of each experiment of a workspace by its name, the latest first."""
-        if not Workspace(workspace).has_ledger:
-            return {}
-        with opened(workspace) as (_, ledger):
-            return {e.name: name_of(e.config.get("program") or "") for e in ledger.experiments()}
 
     @cached_property
     def changes(self) -> list[str]:

@@ -21,6 +21,8 @@ from quorumlab.flows.notebook.imported_script import ImportedScript
 from quorumlab.flows.notebook.lost_changes import lost_changes
 from quorumlab.flows.notebook.model_file import Choices, ModelFile, model_file
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.text.messages import listed
 
@@ -44,6 +46,13 @@ class Place(NamedTuple):
     workspace: Path
     experiment: str
     """Empty if its name is generated."""
+
+    def stored_configs(self) -> dict[str, dict[str, Any]]:
+        """Return the configuration of each experiment there by its name, the latest first."""
+        if not Workspace(self.workspace).has_ledger:
+            return {}
+        with opened(self.workspace) as (_, ledger):
+            return {each.name: each.config for each in ledger.experiments()}
 
 
 @dataclass
@@ -98,7 +107,7 @@ def _of_script(
     script: ImportedScript, model: Any, passed: Sequence[object], place: Place, files: ExitStack
 ) -> Way:
     """Carry the model of a script that earlier releases have imported, unless that would lose something."""
-    models = script.experiments_in(place.workspace)
+    models = {n: name_of(each.get("program") or "") for n, each in place.stored_configs().items()}
     earlier = [name for name, each in models.items() if each == name_of(script.program)]
     as_before = Way(model_overrides(model, script.program))
     if earlier and script.is_same_as_in_memory:
