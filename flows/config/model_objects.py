@@ -170,7 +170,7 @@ def expect_unchanged(
             if is_from_cells:
                 raise ConfigurationError(
                     f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
-                    "If you have edited the file, restart the kernel. If you have changed it in memory, "
+                    "If you have edited the file, restart Python or the kernel. If you have changed it in memory, "
                     "write that change into the file or make it a parameter"
                 )
             raise ConfigurationError(

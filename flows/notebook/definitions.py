@@ -256,6 +256,11 @@ class Definitions(Values):
                 raise CannotCarry(
                     "__subclasses__() hides which classes are meant", "List them instead"
                 )
+            if isinstance(node, ast.Subscript) and ast.unparse(node).endswith("modules[__name__]"):
+                raise CannotCarry(
+                    "sys.modules[__name__] hides which variables are meant",
+                    "Use their names instead",
+                )
             if isinstance(node, ast.Attribute) and (module := self._module_at(node)):
                 self.expression(module)  # as after `import scipy.stats`
             if isinstance(node, ast.Import):

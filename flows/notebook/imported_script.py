@@ -1,9 +1,10 @@
 """Keep the scripts of 0.4.0 and 0.5.0 working, whose runs imported the script's own file.
 
 An import skips all that stands under `if __name__ == "__main__":`, so today a script's model is carried
-like one from cells. The import remains for two cases, in which it takes nothing from the model:
+like one from cells. The import remains for two cases, if it takes nothing from the model:
 
-- **The model cannot be carried,** say because the top of the script loads 100 MB or opens a database.
+- **The model cannot be carried whole.** The top of the script loads 100 MB or opens a database, or it
+  does something that leaves no value behind, such as `config.load("rates.yaml")`.
 - **The workspace has runs of the imported script.** Their keys have its name, so only an import reuses them.
 
 Whether the guard takes anything is read from the script's text. In this one, the model reads `PRICES`
@@ -20,6 +21,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import logging
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -41,9 +43,17 @@ ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt", "inpu
 CHANCE = frozenset({"random", "sample", "now", "today", "environ", "getenv", "hash", "id"})
 STEADY_PACKAGES = frozenset(
     {"builtins", "abc", "collections", "dataclasses", "enum", "functools", "itertools", "json"}
-    | {"logging", "math", "numba", "numpy", "os", "pandas", "pathlib", "typing"}
+    | {"logging", "math", "numba", "numpy", "os", "pandas", "pathlib", "typing", "yaml"}
 )
 """Apart from `CHANCE`, their functions give the same values in every process."""
+OF_A_PROCESS = frozenset(
+    {"mkdtemp", "mkstemp", "TemporaryDirectory", "NamedTemporaryFile", "getpid", "uuid4"}
+    | {"time", "perf_counter", "monotonic", "now"}
+)
+"""What these return is meant for one process. Workers must not share it, and it is new at each start."""
+BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
+"""With these, code reads or sets variables and modules that its text does not name."""
+FILE_NAME = frozenset({"stem", "with_suffix", "splitext", "basename"})
 CLOCK_SECONDS = 1.0
 """How exactly the start of a process is known."""
 
@@ -101,11 +111,13 @@ class ImportedScript:
         imports = (n for n in self.script.guarded if isinstance(n, ast.Import | ast.ImportFrom))
         again = {name for node in imports for name in names_bound_by(node)} & self._at_top.keys()
         found = sorted((assigned - again) & self._read_by_model)
+        parts = [part for node in self._only_in_script for part in ast.walk(node)]
+        if "*" in assigned or _words_in(parts) & {"globals", "exec", "modules"}:
+            found.append("any variable")
         if ARGUMENTS & _words_in(self._run_by_import) and len(sys.argv) > 1:
             found.append("its command line")
-        only = {part for node in self._only_in_script for part in ast.walk(node)}
         set_up = SetUp(self.cells, self.script, self._modules)
-        settings = (n for n in (*set_up.carried, *set_up.left_out) if n in only)
+        settings = (n for n in (*set_up.carried, *set_up.left_out) if n in parts)
         return found + [
             f"`{text}`" for text in map(ast.unparse, settings) if not text.startswith(ONLY_MESSAGES)
         ]
@@ -119,13 +131,60 @@ class ImportedScript:
             names = (n for n in ast.walk(node) if isinstance(n, ast.Name) and n not in harmless)
             used |= {name.id for name in names} & _reads(node)
         values = {name: self.cells.variables.get(name) for name in used}
-        has_own = any(map(_is_of_own_module, map(self.cells.variables.get, self._read_by_model)))
         return sorted(
             name
             for name, value in values.items()
             if (name in self._read_by_model and self._can_change(value))
-            or (has_own and _is_of_own_module(value))
+            or (self._reads_own_module and _is_of_own_module(value))
         )
+
+    @property
+    def does_more_than_values(self) -> bool:
+        """Whether an import gives the model something that its present values may lack, and loses nothing."""
+        made = _words_in(self._run_by_import)
+        if self.changes or self.doubts or made & {"random", "sample"}:
+            return False
+        called = [node.func for node in self._run_by_import if isinstance(node, ast.Call)]
+        for root in (_root_of(each) for each in called if not _words_in([each]) & OF_A_PROCESS):
+            if not self._is_steady(root) and not _is_of_own_module(
+                self.cells.variables.get(root or "")
+            ):
+                return False  # such as a random graph, of which each run would get another
+        functions = (
+            node for name in self._read_by_model for node in self._definitions.get(name, ())
+        )
+        words = _words_in(part for node in functions for part in ast.walk(node))
+        return bool(
+            _words_in(called) & OF_A_PROCESS
+            or words & BY_NAME
+            or ("__file__" in words and words & FILE_NAME)
+            or any(map(self._has_hidden_effect, self.executed_by_import))
+        )
+
+    def _has_hidden_effect(self, node: ast.AST) -> bool:
+        """Return whether a statement may change a module or a logger that the model uses."""
+        known, packages = self.cells.variables, {each.partition(".")[0] for each in self._modules}
+        if isinstance(node, DEFINITIONS):  # a decorator that only registers leaves no trace
+            is_carried = isinstance(node, ast.ClassDef) and node.name in self._read_by_model
+            roots = [_root_of(getattr(each, "func", each)) for each in node.decorator_list]
+            homes = {_module_of(known[root]).partition(".")[0] for root in roots if root in known}
+            others = homes - sys.stdlib_module_names - {"__main__", "quorumlab"}
+            return bool(others) and not is_carried and self.cells.has_defined(known.get(node.name))
+        if not isinstance(node, ast.Expr) or not isinstance(node.value, ast.Call):
+            return False
+        call = node.value
+        is_setattr = _root_of(call.func) == "setattr" and call.args
+        name = _root_of(call.args[0] if is_setattr else call.func) or ""
+        value = known.get(name)
+        if isinstance(value, logging.Logger):
+            return name in self._read_by_model
+        if is_setattr and name in known:
+            return _module_of(value).partition(".")[0] in packages - {"__main__"}
+        return self._reads_own_module and _is_of_own_module(value)
+
+    @property
+    def _reads_own_module(self) -> bool:
+        return any(map(_is_of_own_module, map(self.cells.variables.get, self._read_by_model)))
 
     @property
     def is_same_as_in_memory(self) -> bool:
@@ -189,14 +248,15 @@ class ImportedScript:
         """The variables that the model reads, and those from which the import makes them."""
         first = self.name.partition(".")[0]
         found = self._reached({first}, self._at_top)
+        functions = (node for name in found for node in self._definitions.get(name, ()))
+        if BY_NAME & _words_in(part for node in functions for part in ast.walk(node)):
+            return found | self._at_top.keys()
         while True:  # `alias = PRICES` at the top lets the guard change `PRICES` by another name
             statements = (node for name in found for node in self._at_top.get(name, ()))
             shared = {name for node in statements for name in names_bound_by(node)}
-            if "globals" in found:
-                shared |= self._at_top.keys()
             more = {n for n in shared - found if self._can_change(self.cells.variables.get(n))}
             if not more:
-                return found | shared if "globals" in found else found
+                return found
             found |= self._reached(more, self._at_top)
 
     @cached_property

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import inspect
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from types import FunctionType, ModuleType
 from typing import NamedTuple
 
+from quorumlab.flows.config.imported.bytecode import functions_in
 from quorumlab.flows.config.imported.sources import (
     DEFINITIONS,
     FUNCTIONS,
@@ -17,11 +19,11 @@ from quorumlab.flows.config.imported.sources import (
 )
 from quorumlab.flows.notebook.cell_source import tree_of
 from quorumlab.flows.notebook.cells import Cells, is_source_of
-from quorumlab.flows.notebook.set_up import SetUp
+from quorumlab.flows.notebook.set_up import CHANGING_METHODS, SetUp
 from quorumlab.sim_core.models.external.worker.protocol import is_own_file
 from quorumlab.sim_core.text.messages import shortened
 
-CHANGING_METHODS = ("update", "append", "extend", "insert", "add", "remove", "pop", "clear")
+OWN_OBJECT = ("self", "cls")
 
 
 class LostChange(NamedTuple):
@@ -74,29 +76,53 @@ def _setters_in(statement: ast.AST, cells: Cells) -> Iterator[ast.expr]:
         called = [statement.value]
     for each in called:
         name = each.func if isinstance(each, ast.Call) else each
-        function = _owners(name, cells)[-1]
-        if not isinstance(function, FunctionType) or cells.has_defined(function):
-            continue
-        if _changes_its_module(function):
+        if _changes_state(_function_at(name, cells), set()):
             yield name
 
 
-def _changes_its_module(function: FunctionType) -> bool:
-    """Return whether a function of the user's assigns a global variable, or changes the object in one."""
-    if not is_own_file(function.__code__.co_filename):
-        return False
-    code = function.__code__
-    for node in ast.walk(tree_of(code)):
-        if isinstance(node, FUNCTIONS) and is_source_of(node, code):
-            parts = list(ast.walk(node))
-            local = {part.arg for part in parts if isinstance(part, ast.arg)}
-            local |= {name for each in node.body for name in names_bound_by(each)}
-            changed = (ast.unparse(target) for part in parts for target in _changed_by(part))
-            roots = {re.split(r"\W", text)[0] for text in changed} - local
-            values = (function.__globals__[name] for name in roots & function.__globals__.keys())
-            has_global = any(isinstance(part, ast.Global) for part in parts)
-            return has_global or any(not isinstance(v, ModuleType) or is_own(v) for v in values)
+def _function_at(name: ast.expr, cells: Cells) -> object:
+    """Return the function of a name such as `rates.load`, which may be an object's method."""
+    *owners, found = _owners(name, cells)
+    if found is None and isinstance(name, ast.Attribute):
+        found = inspect.getattr_static(owners[-1], name.attr, None)
+    return found
+
+
+def _changes_state(value: object, seen: set[FunctionType]) -> bool:
+    """Return whether a function of a user's module changes a global variable or its own object."""
+    for function in set(functions_in(value)) - seen:
+        code = function.__code__
+        seen.add(function)
+        if not is_own_file(code.co_filename):
+            continue
+        nodes = (node for node in ast.walk(tree_of(code)) if isinstance(node, FUNCTIONS))
+        for node in (each for each in nodes if is_source_of(each, code)):
+            if _sets_something(node, function, seen):
+                return True
     return False
+
+
+def _sets_something(
+    node: ast.FunctionDef | ast.AsyncFunctionDef, function: FunctionType, seen: set[FunctionType]
+) -> bool:
+    parts = list(ast.walk(node))
+    local = {part.arg for part in parts if isinstance(part, ast.arg)} - set(OWN_OBJECT)
+    local |= {name for each in node.body for name in names_bound_by(each)}
+    targets = [target for part in parts for target in _changed_by(part)]
+    calls = [p.value for p in parts if isinstance(p, ast.Expr) and isinstance(p.value, ast.Call)]
+    known = function.__globals__
+    for call in calls:
+        if ast.unparse(call.func).startswith(tuple(f"{name}._" for name in OWN_OBJECT)):
+            return True  # a private method that is called for its effect
+        if isinstance(call.func, ast.Name) and _changes_state(known.get(call.func.id), seen):
+            return True
+    roots = {re.split(r"\W", ast.unparse(target))[0] for target in targets} - local
+    values = (known[name] for name in roots & known.keys())
+    return (
+        any(isinstance(part, ast.Global) for part in parts)
+        or not roots.isdisjoint((*OWN_OBJECT, "globals"))
+        or any(not isinstance(value, ModuleType) or is_own(value) for value in values)
+    )
 
 
 def _changed_by(statement: ast.AST) -> Iterator[ast.expr]:
@@ -104,6 +130,8 @@ def _changed_by(statement: ast.AST) -> Iterator[ast.expr]:
         case ast.Assign(targets=targets) | ast.Delete(targets=targets):
             yield from (t.value for t in targets if isinstance(t, ast.Attribute | ast.Subscript))
         case ast.AugAssign(target=ast.Attribute(value=owner) | ast.Subscript(value=owner)):
+            yield owner
+        case ast.Expr(ast.Call(ast.Name("setattr"), [owner, *_])):
             yield owner
         case ast.Expr(ast.Call(ast.Attribute(owner, method))) if method in CHANGING_METHODS:
             yield owner

@@ -19,7 +19,6 @@ from typing import Any
 
 from quorumlab.flows.config.imported.sources import FUNCTIONS, is_guard
 from quorumlab.flows.notebook.cell_source import parsed, text_of
-from quorumlab.sim_core.folders.project import project_folder
 
 Position = tuple[int, int]
 """A line and a column."""
@@ -48,12 +47,6 @@ class Script:
             return None
         tree = parsed(text_of(frames[0].f_code.co_filename))
         return cls(path.parent.resolve() / path.name, tree, tuple(map(_position_of, frames)))
-
-    @property
-    def root(self) -> Path:
-        """The folder of which each run gets a private copy."""
-        project = project_folder().resolve()
-        return project if self.path.is_relative_to(project) else self.path.parent
 
     @cached_property
     def guarded(self) -> list[ast.stmt]:

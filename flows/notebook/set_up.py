@@ -20,7 +20,7 @@ import sys
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, reduce
 from pathlib import PurePath
 from types import ModuleType
 
@@ -40,6 +40,7 @@ NOT_FOR_RUNS = re.compile(
 """Each run has its own seeds, process and services, and no file may hold a password."""
 FELT_EVERYWHERE = frozenset({"sys", "os", "warnings", "logging", "decimal", "numpy"})
 """Their settings can matter to a model that does not import them."""
+CHANGING_METHODS = ("update", "append", "extend", "insert", "add", "remove", "pop", "clear")
 ONLY_MESSAGES = ("logging.", "warnings.")
 IMMUTABLE = (type(None), int, float, complex, str, bytes, range, PurePath)
 
@@ -93,14 +94,20 @@ class SetUp:
             writer.bind(name)
         if not targets:
             return [ast.unparse(node)]
-        texts = []
+        container = self._container_in(node)
+        texts, filled = [], container and ast.unparse(container)
         for target in map(ast.unparse, targets):
             try:
                 value = eval(target, self.cells.variables)  # noqa: S307 - a look-up, from the caller's own script
             except (AttributeError, LookupError):  # the line has not been executed
                 continue
             self.changed_names.update(re.findall(r"\w+", target))
-            texts.append(f"{target} = {writer.expression(writer.as_it_is(value))}")
+            if target == filled:  # in place, because other modules may have imported it
+                content = writer.expression(value.copy())
+                method = "extend" if isinstance(value, list) else "update"
+                texts += [f"{target}.clear()", f"{target}.{method}({content})"]
+            else:
+                texts.append(f"{target} = {writer.expression(writer.as_it_is(value))}")
         return texts
 
     def _targets_of(self, node: ast.AST) -> list[ast.expr]:
@@ -108,8 +115,30 @@ class SetUp:
         targets = node.targets if isinstance(node, ast.Assign) else []
         if isinstance(node, ast.AugAssign | ast.AnnAssign):
             targets = [node.target]
-        parts = [each for each in targets if isinstance(each, ast.Attribute | ast.Subscript)]
+        parts: list[ast.expr] = [
+            each for each in targets if isinstance(each, ast.Attribute | ast.Subscript)
+        ]
+        if container := self._container_in(node):
+            parts = [container]
         return [each for each in parts if self._full_name(each) and self._has_one_meaning(each)]
+
+    def _container_in(self, node: ast.AST) -> ast.expr | None:
+        """Return the dictionary, list or set of a user's module in `TABLE[key] = 1` or `TABLE.update()`."""
+        match node:
+            case ast.Assign([ast.Subscript(owner, key)]) | ast.AugAssign(ast.Subscript(owner, key)):
+                if isinstance(key, ast.Constant):
+                    return None
+            case ast.Expr(ast.Call(ast.Attribute(owner, method))) if method in CHANGING_METHODS:
+                pass
+            case _:
+                return None
+        if not self._is_own(self._full_name(owner) or ""):
+            return None
+        first, *rest = ast.unparse(owner).split(".")
+        value = reduce(
+            lambda at, name: getattr(at, name, None), rest, self.cells.variables.get(first)
+        )
+        return owner if type(value) in (dict, list, set) else None
 
     def _has_one_meaning(self, target: ast.expr) -> bool:
         """Return whether the present value of a target is what all modules have seen of it.
@@ -122,7 +151,7 @@ class SetUp:
                 return False
             if any(map(self._is_own, self._imported_by(node))):
                 kinds += "i"
-            elif hasattr(node, "value") and ast.unparse(node).startswith(f"{text} "):
+            elif hasattr(node, "value") and re.match(rf"{re.escape(text)}\W", ast.unparse(node)):
                 kinds += "a"
         return re.search("ai+a", kinds) is None  # assignment, imports, assignment
 

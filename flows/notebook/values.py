@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
 from itertools import accumulate
-from pathlib import PurePath
+from pathlib import Path, PurePath
 from types import ModuleType
 from typing import Any
 
@@ -29,6 +29,7 @@ from quorumlab.flows.config.imported.sources import is_own
 from quorumlab.flows.notebook.cells import CannotCarry, Cells
 from quorumlab.flows.notebook.draft import Draft
 from quorumlab.flows.notebook.outline import outline
+from quorumlab.sim_core.folders.project import project_folder
 
 MAX_READABLE = 1_000
 """Longer arrays and bytes are compressed."""
@@ -46,7 +47,11 @@ class Values(ABC):
         self.names: dict[int, tuple[str, object]] = {}
         """The name of each object that has one, by id. The object is kept, so its id stays taken."""
         self._seen: dict[int, object] = {}
-        self._project_name = ""
+        self._roots = {project_folder()} if cells.script else set()
+        """The folders of which each run of a script gets a private copy."""
+        if cells.script and not draft.path.is_relative_to(project_folder()):
+            self._roots.add(draft.path.parent)
+        self._root_names: dict[Path, str] = {}
 
     @abstractmethod
     def definition(self, value: Any, name: str) -> str | None:
@@ -128,25 +133,26 @@ class Values(ABC):
         return bytes(found + compressor.flush())
 
     def _in_project(self, text: str) -> str | None:
-        """Return an expression for an absolute path in a script's project, starting from `__file__`.
+        """Return an expression for an absolute path of a script, if runs have a private copy of it.
 
-        `Path(__file__).parent / "out.csv"` then means the run's private copy, as it does in an imported
-        file. As it stands, it would make all runs write to one file, and tie an archive to this machine.
+        `Path(__file__).parent / "out.csv"` then means that copy, as it does in an imported file. As it
+        stands, it would make all runs write to one file, and tie an archive to this machine.
         """
-        root = self.cells.script.root if self.cells.script else None
-        if root is None or not f"{text}{os.sep}".startswith(f"{root}{os.sep}"):
+        roots = [root for root in self._roots if f"{text}{os.sep}".startswith(f"{root}{os.sep}")]
+        if not roots:
             return None
-        if not self.draft.path.is_relative_to(root):  # it has only the values of parameters
-            return None
-        if not self._project_name:
-            self._project_name = self.draft.new_name("project")
-            paths, depth = self.expression(os), len(self.draft.path.relative_to(root).parts)
-            place = f"{paths}.path.abspath(__file__)"
-            for _ in range(depth):
-                place = f"{paths}.path.dirname({place})"
-            self.add(f"{self._project_name} = {place}")
-        rest = text.removeprefix(str(root))
-        return f"({self._project_name} + {rest!r})" if rest else self._project_name
+        root = max(roots, key=lambda each: len(each.parts))
+        if root not in self._root_names:
+            system = self.expression(os)
+            place = f"{system}.getcwd()"
+            if self.draft.path.is_relative_to(root):  # this holds even if the model changes folder
+                place = f"{system}.path.abspath(__file__)"
+                for _ in self.draft.path.relative_to(root).parts:
+                    place = f"{system}.path.dirname({place})"
+            self._root_names[root] = self.draft.new_name("folder")
+            self.add(f"{self._root_names[root]} = {place}")
+        name, rest = self._root_names[root], text.removeprefix(str(root))
+        return f"({name} + {rest!r})" if rest else name
 
     def _listed(self, values: Iterable[object]) -> str:
         return ", ".join(map(self.expression, values))

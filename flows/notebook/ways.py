@@ -110,7 +110,7 @@ def _of_script(
     models = {n: name_of(each.get("program") or "") for n, each in place.stored_configs().items()}
     earlier = [name for name, each in models.items() if each == name_of(script.program)]
     as_before = Way(model_overrides(model, script.program))
-    if earlier and script.is_same_as_in_memory:
+    if (earlier and script.is_same_as_in_memory) or script.does_more_than_values:
         return as_before
     try:
         file = model_file(_title_of(model), model, {}, passed)

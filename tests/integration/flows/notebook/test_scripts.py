@@ -28,6 +28,12 @@ RATES = """
     def set_rate(rate):
         global RATE
         RATE = rate
+    class Config:
+        n = 1
+        def load(self, **values):
+            for name, value in values.items():
+                setattr(self, name, value)
+    config = Config()
     def rule(function):
         RULES.append(function)
         return function
@@ -53,11 +59,19 @@ CARRIED = {
         "sweep(f)",
     ),
     "drawn once at the top": ("import random\nN = random.random()\ndef f(): return N", "sweep(f)"),
+    "drawn by a library, beside a logger": (
+        "import logging, networkx\nlog = logging.getLogger('shop')\nlog.setLevel(5)\nG = networkx.gnm_random_graph(50, 99)\ndef f(): return log.name and sum(a * b for a, b in G.edges)",
+        "sweep(f)",
+    ),
     "defined in main": ("def main(n):\n def f(): return n\n sweep(f)", "main(3)"),
     "without a guard": ("N = 1\ndef f(): return N\nN = 2\nsweep(f)", "pass"),
     "a loop that sets another module": (
         "import rates\nfrom rates import TABLE\ndef f(): return rates.RATE * TABLE['a']",
         "for r in (2, 3):\n rates.RATE = r; TABLE['a'] += 4\n sweep(f)",
+    ),
+    "a table of another module, filled in a loop": (
+        "import rates\ndef f(): return sum(rates.TABLE.values()) + len(rates.RULES)",
+        "for k in 'ab': rates.TABLE[k] = 5\nrates.RULES.append(1); sweep(f)",
     ),
     "set before another module reads it": (
         "import rates\nrates.RATE = 5\nfrom town import size\nN = 1\ndef f(): return size() * N",
@@ -93,6 +107,12 @@ CARRIED = {
 IMPORTED = {
     "a database": "import sqlite3\nDB = sqlite3.connect(':memory:')\ndef f(): return DB.execute('select 4').fetchone()[0]",
     "much data": "import numpy as np\nA = np.random.default_rng(1).random(1_500_000)\ndef f(): return A[7]",
+    "a method that sets up an object": "from rates import config\nconfig.load(n=4)\ndef f(): return config.n",
+    "functions by their names": "import sys\ndef g(): return 5\ndef f(): return getattr(sys.modules[__name__], 'g', int)()",
+    "eval": "def g(): return 5\ndef f(): return eval('g')()",
+    "a logger": "import logging\nlog = logging.getLogger('shop')\nlog.setLevel(5)\ndef f(): return log.level",
+    "the script's own name": "from pathlib import Path\ndef f(): return len(Path(__file__).stem)",
+    "the time of the start": "import time\nSTART = time.time()\ndef f(): return int(time.time() >= START)",
     "globals()": "N = 3\ndef f(): return globals()['N']",
     "a setter of another module": "import rates\nrates.set_rate(6)\ndef f(): return rates.RATE",
     "a decorator that registers": "import rates\n@rates.rule\ndef g(): return 8\ndef f(): return rates.RULES[0]()",
@@ -155,7 +175,16 @@ def test_script_that_cannot_be_carried_is_imported_as_before(script, name, capsy
     assert "The runs import" not in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("change", ["N = 2", "L[0] = 2", "def g():\n global N\n N = 2\ng()"])
+@pytest.mark.parametrize(
+    "change",
+    [
+        "N = 2",
+        "globals().update(N=2)",
+        "from rates import *",
+        "L[0] = 2",
+        "def g():\n global N\n N = 2\ng()",
+    ],
+)
 def test_script_that_changes_a_value_is_never_imported(script, change):
     with pytest.raises(UserError, match="LOCK, which f reads"):
         script(LOCKED, f"{change}\nsweep(f)")
@@ -170,7 +199,7 @@ def test_import_warns_of_what_may_have_been_changed(script, capsys):
     ("top", "line"),
     [
         ("import rates\ndef f(): return rates.RATE", "rates.set_rate(1)"),
-        ("import rates\ndef f(): return rates.TABLE['a']", "rates.TABLE.update(a=1)"),
+        ("from rates import config\ndef f(): return config.n", "config.load(n=1)"),
         ("import numpy as np\ndef f(): return 1", "if f(): np.seterr(all='raise')"),
     ],
 )
@@ -188,21 +217,24 @@ def test_other_lines_are_not_repeated_and_do_not_count(script, capsys):
     assert Path("log").read_text() == "xx"
 
 
-def test_paths_from_the_script_lead_into_each_run_s_copy(script):
+@pytest.mark.parametrize("start", [".", "work"])
+def test_paths_from_the_script_lead_into_each_run_s_copy(script, start, tmp_path, monkeypatch):
     top = """
         import os, pathlib
-        OUT, TEXT = pathlib.Path(__file__).parent / "count.txt", os.path.dirname(__file__) + "/"
+        OUT, TEXT = pathlib.Path(__file__).parent / "count.txt", os.path.abspath("other.txt")
         def f():
-            before = OUT.exists() + os.path.exists(TEXT + "count.txt")
-            OUT.write_text("1")
+            before = OUT.exists() + os.path.exists(TEXT)
+            OUT.write_text("1"), pathlib.Path(TEXT).write_text("2")
             return before
     """
-    Path("models").mkdir()
+    (models := tmp_path / "models").mkdir()
+    Path(start).mkdir(exist_ok=True)
+    monkeypatch.chdir(start)
     call = "import quorumlab; done = quorumlab.run(*%r, model=f, replicates=3); assert not done.runs['result'].any()"
     with pytest.raises(IndexError):  # it has not called `sweep`
-        script(dedent(top), call % (QUICK,), "models/study.py")
-    assert Path("models/count.txt").read_text() == "1"
-    assert str(Path.cwd()) not in Path("models/f_from_cells.py").read_text()
+        script(dedent(top), call % (QUICK,), models / "study.py")
+    assert ((models / "count.txt").read_text(), Path("other.txt").read_text()) == ("1", "2")
+    assert str(tmp_path) not in (models / "f_from_cells.py").read_text()
 
 
 @pytest.mark.parametrize(
