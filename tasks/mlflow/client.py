@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import getpass
 import logging
 import os
 import re
@@ -40,6 +41,7 @@ CAUSES = {
 }
 WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
 """Schemes of the stores that leave it to the client where files go."""
+LOGGERS = ("alembic", "mlflow", "mlflow.store.db.utils", "urllib3.connectionpool")
 Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
@@ -59,12 +61,25 @@ def tracking_address(tracking: TrackingConfig, workspace: Path) -> str:
     if tracking.kind == "mlflow_local":
         return f"sqlite:///{workspace.absolute() / DATABASE}"
     address = tracking.uri or os.environ.get("MLFLOW_TRACKING_URI")
+    if not address and tracking.kind == "mlflow_caller":
+        raise ConfigurationError(
+            "the address of this experiment's MLflow had a password, so it was not stored. "
+            "Set MLFLOW_TRACKING_URI to it again"
+        )
     if not address:
         raise ConfigurationError(
             "tracking.uri: tracking=mlflow_server needs the address of a server. Set tracking.uri, "
             "for instance to http://127.0.0.1:5000, or MLFLOW_TRACKING_URI"
         )
     return address
+
+
+def user_name() -> str:
+    """Return the value of the tag `mlflow.user`, as `mlflow.start_run` chooses it."""
+    try:
+        return os.environ.get("MLFLOW_TRACKING_USERNAME") or getpass.getuser()
+    except (KeyError, OSError):  # a container may run as a user without a name
+        return "unknown"
 
 
 def load_mlflow() -> None:
@@ -90,8 +105,9 @@ def mlflow_client(
     from mlflow import MlflowClient
     from mlflow.exceptions import MlflowException
 
-    for logger in ("alembic", "mlflow", "mlflow.store.db.utils", "urllib3.connectionpool"):
-        logging.getLogger(logger).setLevel(logging.CRITICAL)  # errors reach the user once, below
+    levels = {logger: logger.level for logger in map(logging.getLogger, LOGGERS)}
+    for logger in levels:
+        logger.setLevel(logging.CRITICAL)  # errors reach the user once, below
     try:
         workspace.mkdir(parents=True, exist_ok=True)
         with (workspace / "mlflow.lock").open("w") as lock, warnings.catch_warnings():
@@ -106,6 +122,9 @@ def mlflow_client(
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = without_logins(_cause(str(error)))
         raise failure(place=without_logins(address), reason=reason) from error
+    finally:
+        for logger, level in levels.items():  # the calling program may use MLflow too
+            logger.setLevel(level)
 
 
 def _cause(error: str) -> str:
