@@ -45,7 +45,7 @@ def test_mistake_is_refused_and_named(
     assert (code, out) == (2, "")
     assert err.startswith("quorumlab: error: ")
     assert named in err
-    assert len(err.strip().splitlines()) == 1
+    assert len(err.strip().splitlines()) == 1 + (named == "quotes")  # the corrected command
     assert list(tmp_path.iterdir()) == []
 
 
