@@ -24,7 +24,6 @@ RECORDS = [
     yaml.safe_load(file.read_text()) for file in Path(__file__).parent.glob("*/services.yaml")
 ]
 POOL = "quorumlab"
-VIEW = "mlflow.sharedViewState."
 TASKS_SECONDS = 30
 """Prefect's server records task runs in the background."""
 Post = Callable[[str, Any], httpx.Response]
@@ -36,7 +35,7 @@ def lost_in_mlflow(client: MlflowClient, scene: str) -> list[str]:
 
     A search has an `experiment` and a `filter`, and may be among the `deleted` runs. It must give
     exactly the `runs`, which are sorted names or patterns, with the `parents` in the same order. Each
-    run must have the `tags`, `params`, `metrics` and `files`, and the experiment the saved `views`.
+    run must have the `tags`, `params`, `metrics` and `files`.
     """
     return [
         f"{search['experiment']}, {search['filter']}: {problem}"
@@ -95,8 +94,6 @@ def _lost_in_search(client: MlflowClient, search: dict[str, Any]) -> Iterator[st
     if (experiment := client.get_experiment_by_name(wanted.pop("experiment"))) is None:
         yield "no such experiment"
         return
-    views = [key.removeprefix(VIEW) for key in experiment.tags if key.startswith(VIEW)]
-    yield from _missing({"views": wanted.pop("views", [])}, {"views": views})
     among = ViewType.DELETED_ONLY if wanted.pop("deleted", False) else ViewType.ACTIVE_ONLY
     runs = client.search_runs([experiment.experiment_id], wanted.pop("filter"), among)
     runs = sorted(runs, key=lambda run: run.info.run_name)

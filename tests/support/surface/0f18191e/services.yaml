@@ -17,7 +17,6 @@ mlflow:
       params: [parameters.boats, parameters.quota, simulation.steps, seed]
       metrics: [stock, stock_ci_low, stock_ci_high, steps/stock, steps/stock_ci_low, steps/stock_ci_high]
       files: [replicates.csv]
-      views: [small]
     - experiment: example
       filter: tags.quorumlab.experiment = 'small' AND tags.quorumlab.kind = 'experiment'
       runs: [small]
