@@ -75,6 +75,7 @@ comparison:
   deterministic: false # true: the model uses no randomness, so differences are facts
   percentiles: [] # across runs, such as [50, 95]
   tradeoff: null # {cost: METRIC, effect: METRIC}
+  timing_seconds: null # for a night's timing of a changed model; null: as long as its runs, or 60; 0: none
 
 checkpoint:
   every: 50

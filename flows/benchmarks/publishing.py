@@ -15,9 +15,11 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.text.escaping import for_markdown, for_mlflow, for_terminal
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, optional_files
+from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, optional_files, user_name
 
 FIGURES = ("peak_rss_mb", "import_seconds", "warm_up_seconds", *PROGRAM_FIGURES)
+PARAMETERS = ("study", "night", "model")
+"""The keys of a report that tell its run from others in MLflow's tables."""
 MAX_TAG = 4_000
 
 
@@ -44,6 +46,8 @@ def publish_report(
     problems: list[str] = []
     title = " ".join(filter(None, [report.get("title"), report.get("model"), report["at"]]))
     tags = {
+        "mlflow.user": user_name(),
+        "quorumlab.model_version": report.get("model_version"),
         "mlflow.source.git.commit": report.get("commit"),
         "mlflow.note.content": "\n\n".join(map(for_markdown, report.get("sentences", ()))),
     }
@@ -52,6 +56,8 @@ def publish_report(
             number = find_experiment(client, FOLDER, workspace)
             given = {name: shortened(text, MAX_TAG) for name, text in tags.items() if text}
             run = client.create_run(number, run_name=shortened(title, 200), tags=given).info.run_id
+            for name in filter(report.get, PARAMETERS):
+                client.log_param(run, name, shortened(report[name], MAX_TAG))
             for name, value in _metrics(report).items():
                 client.log_metric(run, for_mlflow(name), value)
             with optional_files(client, tracking, run, problems):
@@ -65,7 +71,11 @@ def publish_report(
 
 
 def _metrics(report: Mapping[str, Any]) -> dict[str, float]:
-    """Return the median of each result under its name, and its other figures as NAME.FIGURE."""
+    """Return the median of each result under its name, and its other figures as NAME.FIGURE.
+
+    A result's name has the settings that differ from the model's defaults, so an edit can change it.
+    The points of a night are therefore also logged by their labels, as seconds/LABEL and so on.
+    """
     metrics = {"exponent": report["growth"]["exponent"]} if "growth" in report else {}
     for row in report["results"]:
         more = {key: row[key] for key in FIGURES if row.get(key) is not None}
@@ -74,4 +84,7 @@ def _metrics(report: Mapping[str, Any]) -> dict[str, float]:
         if "against" in row:
             more["time_ratio"] = row["against"]["time_ratio"]
         metrics |= {row["name"]: row["median"]} | {f"{row['name']}.{k}": v for k, v in more.items()}
+        if "point" in row:
+            figures = {"seconds": row["median"], "time_ratio": more["time_ratio"]}
+            metrics |= {f"{name}/{row['point']}": value for name, value in figures.items()}
     return metrics

@@ -19,6 +19,7 @@ def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
     """Return a report with the project's commit, and the libraries that the model has run with."""
     version = subject.host.checkout.version
     about = {"model": name_of(subject.settings.program), "libraries": version.libraries}
+    about |= {"model_version": version.code}
     return new_report(rows) | about | {"commit": version.commit, "is_dirty": version.is_dirty}
 
 

@@ -12,14 +12,19 @@ Show = Callable[[str], object]
 
 
 def take_turns(
-    subjects: Sequence[Subject], is_enough: Callable[[Turns], bool], show: Show
+    subjects: Sequence[Subject],
+    is_enough: Callable[[Turns], bool],
+    show: Show,
+    turns: Turns | None = None,
 ) -> Turns:
     """Give each subject the same seeds. Every other turn goes backwards, so that none is always first.
+
+    Pass `turns` to keep the samples that were taken before an error.
 
     Raises:
         RunFailed: a run has failed.
     """
-    turns = Turns(len(subjects))
+    turns = turns or Turns(len(subjects))
     while not (turns.n and is_enough(turns)):
         number, with_second = turns.n, turns.wants_second
         order = list(zip(subjects, turns.samples, strict=True))

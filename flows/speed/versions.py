@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from quorumlab.flows.speed.budget import OutOfTime
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
@@ -21,7 +22,6 @@ LOST_TABLES = ("table-too-large", "ragged-table", "tables-failed")
 NARROW = 1.12
 """An interval whose ends are within this factor needs no more samples."""
 MAX_SECONDS = 600.0
-"""After this time, a point gets no more pairs than `MIN_PAIRS`."""
 
 
 @dataclass(frozen=True)
@@ -32,6 +32,8 @@ class Rule:
     alpha: float = ALPHA
     repeat: int | None = None
     """The number of pairs. By default, they are taken until the answer is clear."""
+    seconds: float = MAX_SECONDS
+    """After this time, a point gets no more pairs than `MIN_PAIRS`."""
 
 
 @dataclass(frozen=True)
@@ -67,13 +69,16 @@ class Speed:
         return change_of(*times, is_paired=True, threshold=rule.threshold, alpha=rule.alpha)
 
 
-def compare_speed(new: Subject, old: Subject, rule: Rule, show: Show) -> Speed:
-    """Time two versions in turns.
+def compare_speed(
+    new: Subject, old: Subject, rule: Rule, show: Show, clock: Callable[[], float] = time.monotonic
+) -> Speed:
+    """Time two versions in turns. If a subject runs out of time, the pairs so far count.
 
     Raises:
         RunFailed: a run has failed.
+        OutOfTime: there was no time for a single pair.
     """
-    shares_process, end = new.shares_process and old.shares_process, time.monotonic() + MAX_SECONDS
+    shares_process, end = new.shares_process and old.shares_process, clock() + rule.seconds
 
     def is_enough(turns: Turns) -> bool:
         if rule.repeat is not None:
@@ -83,10 +88,16 @@ def compare_speed(new: Subject, old: Subject, rule: Rule, show: Show) -> Speed:
         change = Speed(turns, rule, shares_process).change
         is_clear = not change.low <= 1 + rule.threshold <= change.high
         is_narrow = change.high < NARROW * change.low and change.verdict != Verdict.UNDECIDED
-        is_over = turns.n >= MAX_PAIRS or time.monotonic() > end
+        is_over = turns.n >= MAX_PAIRS or clock() > end
         return is_over or is_narrow or (is_clear and turns.n >= USUAL_PAIRS)
 
-    return Speed(take_turns([new, old], is_enough, show), rule, shares_process)
+    turns = Turns(2)
+    try:
+        take_turns([new, old], is_enough, show, turns)
+    except OutOfTime:
+        if not turns.n:
+            raise
+    return Speed(turns, rule, shares_process)
 
 
 @dataclass

@@ -1,20 +1,32 @@
-"""After a change of the model's code, time a night's version beside that of its reference."""
+"""After a change of the model's code, time a night's version beside that of its reference.
+
+The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
+the nights of a study measure the same ones. When the time is over, the run at hand is stopped, and
+the night names the points whose speed it does not know.
+
+As with results, a point keeps the reference of its speed, so that small slowdowns add up until they
+are seen. The reference moves when the point is faster, when it has been reported as slower, and
+when data alone have changed, because the work is then another.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import numpy as np
 
 from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
+from quorumlab.flows.speed.budget import Budget, OutOfTime, seconds_for_timing
 from quorumlab.flows.speed.differences import expect_own_files
 from quorumlab.flows.speed.profile import profile_of
 from quorumlab.flows.speed.profile_files import profile_files
-from quorumlab.flows.speed.reports import comparison_row, model_report
+from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
-from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
+from quorumlab.flows.speed.versions import Rule, compare_speed
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.config import ExperimentConfig
@@ -22,6 +34,7 @@ from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan, Point
@@ -36,12 +49,25 @@ from quorumlab.tasks.read_table import ENDINGS
 
 MAX_POINTS = 8
 """Of more points, this many are timed, evenly spread from the first to the last."""
-MAX_SECONDS = 3_600
-"""A night does not begin a comparison that needs longer."""
+FEWEST_RUNS = 6
+"""A trial of each version, and the two pairs that an interval needs."""
 
 
 class _NotTimed(Exception):
-    """Timing would take too long, or could change a file of the user's."""
+    """Timing could change a file of the user's."""
+
+
+@dataclass
+class _Findings:
+    """What the timing has found so far."""
+
+    verdicts: dict[str, Verdict] = field(default_factory=dict)
+    """By the label of the point."""
+    rows: list[Row] = field(default_factory=list)
+    report: Row = field(default_factory=dict)
+    slower: list[str] = field(default_factory=list)
+    others: list[str] = field(default_factory=list)
+    files: dict[str, str] = field(default_factory=dict)
 
 
 def with_speed(
@@ -50,44 +76,97 @@ def with_speed(
     points: Sequence[Point],
     compose: Compose,
     log: Callable[[str], object],
+    clock: Callable[[], float] = time.monotonic,
 ) -> Night:
     """Return a night that also says how the speed has changed, if the code of its model has.
 
+    A night also times its model if the study has got another budget, to decide what was left open.
     Its results have their verdict already, so a comparison that fails becomes a note.
     """
     if night.reference is None:
         return night
     with opened(config.workspace) as (workspace, ledger):
-        before, tonight = (find_experiment(ledger, name) for name in (night.reference, night.name))
-        then, now = (version_of(ledger.workspace, each.config) for each in (before, tonight))
-        if then is None or now is None or not _has_other_code(then, now):
+        last, tonight = (find_experiment(ledger, name) for name in (night.reference, night.name))
+        then, now = (version_of(ledger.workspace, each.config) for each in (last, tonight))
+        if then is None or now is None:
             return night
-        longest = max(run.wall_seconds for run in collect_results(ledger, night.name).records)
+        changed = _changed_files(then, now)
+        if changed and all(name.lower().endswith(ENDINGS) for name in changed):
+            return night.model_copy(update={"speed_held": {}})
+        asked = config.comparison.timing_seconds
+        has_new_budget = asked != readable_config(last).comparison.timing_seconds
+        if not changed and not (has_new_budget and night.speed_held):
+            return night
+        records = collect_results(ledger, night.name, with_series=False).records
+        references = {
+            label: ledger.experiment(night.speed_held.get(label, last.name)) or last
+            for label in {run.label for run in records}
+        }
+    run_seconds, night_seconds = (
+        sum(r.wall_seconds for r in records),
+        night.decided_at - tonight.created_at,
+    )
+    seconds = seconds_for_timing(asked, run_seconds, night_seconds)
+    if not seconds:
+        return night
+    budget, found = Budget(seconds, clock), _Findings()
+    watch = _Watch(night, config, compose, references, budget, log, found)
     try:
         plan = plan_of(config, points)
-        _expect_time(plan, longest)
-        return _compared(night, config, plan, before, compose, workspace, log)
+        chosen = _chosen(plan)
+        references = {plan.labels[point]: references[plan.labels[point]] for point in chosen}
+        with suppress(OutOfTime):
+            watch.time_points(plan, chosen, {run.label: run.wall_seconds for run in records})
     except (_NotTimed, UserError, RunFailed) as error:
-        note = f"The speed was not compared: {shortened(str(error), 500)}"
-        return night.model_copy(update={"notes": (*night.notes, note)})
+        # An earlier version that cannot be timed must not stay the reference for good.
+        references = {label: references[label] for label in found.verdicts}
+        which = "of the other points " if found.verdicts else ""
+        note = f"The speed {which}was not compared: {shortened(str(error), 500)}"
+        night = night.model_copy(update={"notes": (*night.notes, note)})
+    if found.rows:
+        _publish(night, config, workspace, found, log)
+    return _with_findings(night, found, references, budget)
 
 
-def _has_other_code(then: Version, now: Version) -> bool:
-    """Return whether files have changed that are no tables. With other data, the work is another."""
-    names = {name for name, _ in then.meanings.items() ^ now.meanings.items()}
-    return then.code != now.code and any(not name.lower().endswith(ENDINGS) for name in names)
+def _with_findings(
+    night: Night, found: _Findings, references: Mapping[str, Experiment], budget: Budget
+) -> Night:
+    verdicts = {label: found.verdicts.get(label, Verdict.UNDECIDED) for label in references}
+    unknown = [label for label, verdict in verdicts.items() if verdict == Verdict.UNDECIDED]
+    held = {
+        label: references[label].name
+        for label, verdict in verdicts.items()
+        if verdict in (Verdict.WITHIN, Verdict.UNDECIDED)
+    }
+    others = list(found.others)
+    if not_timed := [label for label in references if label not in found.verdicts]:
+        others.append(f"Not timed: {listed(not_timed)}")
+    if unknown:
+        others.append(
+            f"The timing may take {in_units(budget.seconds)}. To allow more, set "
+            "comparison.timing_seconds in the study; 0 turns the timing off"
+        )
+    return night.model_copy(
+        update={
+            "slower": tuple(found.slower),
+            "speed": tuple(others),
+            "speed_undecided": tuple(unknown),
+            "speed_held": held,
+        }
+    )
+
+
+def _changed_files(then: Version, now: Version) -> set[str]:
+    if then.code == now.code:
+        return set()
+    return {name for name, _ in then.meanings.items() ^ now.meanings.items()}
 
 
 def _chosen(plan: Plan) -> list[int]:
+    """Return the points to time. The first and the last come first, in case time runs out."""
     n = len(plan.labels)
-    return [round(each) for each in np.linspace(0, n - 1, min(n, MAX_POINTS))]
-
-
-def _expect_time(plan: Plan, run_seconds: float) -> None:
-    if (seconds := 2 * (MIN_PAIRS + 1) * len(_chosen(plan)) * run_seconds) > MAX_SECONDS:
-        raise _NotTimed(
-            f"that could take {in_units(seconds)}. Use quorumlab benchmark --against with a smaller run"
-        )
+    spread = [round(each) for each in np.linspace(0, n - 1, min(n, MAX_POINTS))]
+    return list(dict.fromkeys([0, n - 1, *spread]))
 
 
 def _expect_no_harm(subject: Subject) -> None:
@@ -96,7 +175,7 @@ def _expect_no_harm(subject: Subject) -> None:
         raise _NotTimed("check_seed=false says that runs must not be repeated")
     if subject.is_python:
         try:
-            subject.results(0, is_protected=True)
+            subject.first_results = subject.results(0, is_protected=True)
         except RunFailed as error:
             first = error.problem.partition("\n")[0]
             raise _NotTimed(
@@ -109,53 +188,106 @@ def _expect_no_harm(subject: Subject) -> None:
         raise _NotTimed(f"runs may write {listed(names)}, outside their copy of the project")
 
 
-def _compared(
+@dataclass(frozen=True)
+class _Watch:
+    """The timing of one night. It adds to `found` as it goes, so an interruption loses nothing."""
+
+    night: Night
+    config: ExperimentConfig
+    compose: Compose
+    references: Mapping[str, Experiment]
+    budget: Budget
+    log: Callable[[str], object]
+    found: _Findings
+
+    def time_points(
+        self, plan: Plan, chosen: Sequence[int], run_seconds: Mapping[str, float]
+    ) -> None:
+        """Time each chosen point for which there is time, and profile the first that is slower."""
+        versions: dict[str, list[Subject]] = {}
+        with ExitStack() as stack:
+
+            def subjects(experiment: Experiment | None) -> list[Subject]:
+                """Start tonight's version, or an earlier one, when it is first needed."""
+                name = experiment.name if experiment else ""
+                if name not in versions:
+                    self.budget.check()
+                    versions[name] = stack.enter_context(self._started(plan, chosen, experiment))
+                return versions[name]
+
+            for place, label in enumerate(plan.labels[point] for point in chosen):
+                if FEWEST_RUNS * run_seconds[label] > self.budget.left:
+                    continue
+                before = self.references[label]
+                new = self._tried(subjects(None)[place])
+                old = self._tried(subjects(before)[place])
+                old.script(0)
+                expect_own_files(new, old)
+                share = self.budget.left / (len(chosen) - place)
+                self._time(new, old, before.name, Rule(alpha=ALPHA / len(chosen), seconds=share))
+
+    def _started(
+        self, plan: Plan, chosen: Sequence[int], experiment: Experiment | None
+    ) -> AbstractContextManager[list[Subject]]:
+        workspace = self.config.workspace
+        if experiment is None:
+            return subjects_of(plan, chosen, workspace)
+        reference = stored_reference(experiment, plan, workspace)
+        old_plan = plan_of(*reference.compose(self.compose))
+        return subjects_of(old_plan, chosen, workspace, f"in {reference.name}")
+
+    def _tried(self, subject: Subject) -> Subject:
+        self.budget.check()
+        subject.interrupt = self.budget.check
+        _expect_no_harm(subject)
+        return subject
+
+    def _time(self, new: Subject, old: Subject, reference: str, rule: Rule) -> None:
+        found = self.found
+        self.log(f"timing {new.label} beside its version in {reference}")
+        speed = compare_speed(new, old, rule, lambda _: self.budget.check(), self.budget.clock)
+        row = comparison_row(new, speed, f"the experiment {reference}")
+        found.rows.append(row | {"point": new.label})
+        found.report = model_report(new, found.rows)
+        found.verdicts[new.label] = speed.change.verdict
+        sentence = f"{new.label} is {speed.change}"
+        if reference != self.night.reference:
+            sentence += f", compared with {reference}"
+        if speed.change.verdict != Verdict.SLOWER:
+            found.others.append(sentence)
+            return
+        found.slower.append(sentence)
+        if len(found.slower) == 1:
+            self._profile(new)
+
+    def _profile(self, subject: Subject) -> None:
+        self.log(f"profiling {subject.label}")
+        try:
+            profile = profile_of(subject, (), lambda _: self.budget.check())
+        except OutOfTime:
+            self.found.others.append("There was no time for a flame graph. Use quorumlab profile")
+            raise
+        written = profile_files(profile)
+        self.found.files = {n: written[n] for n in (FLAME_GRAPH, "time.html") if n in written}
+        self.found.others[:0] = profile.advice()[:1]
+
+
+def _publish(
     night: Night,
     config: ExperimentConfig,
-    plan: Plan,
-    before: Experiment,
-    compose: Compose,
     workspace: Workspace,
+    found: _Findings,
     log: Callable[[str], object],
-) -> Night:
-    chosen, reference = _chosen(plan), stored_reference(before, plan, config.workspace)
-    rule, rows, slower, others = Rule(alpha=ALPHA / len(chosen)), [], [], []
-    with ExitStack() as stack:
-        today = stack.enter_context(subjects_of(plan, chosen, config.workspace))
-        for subject in today:
-            _expect_no_harm(subject)
-        old_plan = plan_of(*reference.compose(compose))
-        earlier = stack.enter_context(
-            subjects_of(old_plan, chosen, config.workspace, f"in {reference.name}")
-        )
-        for new, old in zip(today, earlier, strict=True):
-            _expect_no_harm(old)
-            old.script(0)
-            expect_own_files(new, old)
-        worst, files = (0.0, today[0]), dict[str, str]()
-        for new, old in zip(today, earlier, strict=True):
-            log(f"timing {new.label} beside its version in {before.name}")
-            speed = compare_speed(new, old, rule, lambda _: None)
-            rows.append(comparison_row(new, speed, reference.name))
-            if speed.change.verdict == Verdict.SLOWER:
-                slower.append(f"{new.label} is {speed.change}")
-                worst = max(worst, (speed.change.ratio, new), key=lambda each: each[0])
-            else:
-                others.append(f"{new.label} is {speed.change}")
-        if slower:
-            log(f"profiling {worst[1].label}")
-            profile = profile_of(worst[1], (), lambda _: None)
-            written = profile_files(profile)
-            files = {name: written[name] for name in (FLAME_GRAPH, "time.html") if name in written}
-            others = [*profile.advice()[:1], *others]
-        report = model_report(today[0], rows) | {
-            "sentences": [*slower, *others],
-            "title": night.name,
-        }
+) -> None:
+    report = found.report | {
+        "sentences": [*found.slower, *found.others],
+        "title": night.name,
+        "study": night.study,
+        "night": night.name,
+    }
     kept, folder = keep_report(report, workspace.folder), workspace.experiment(night.name)
-    paths = _write(folder, files | {"benchmark.json": kept.read_text("utf-8")})
+    paths = _write(folder, found.files | {"benchmark.json": kept.read_text("utf-8")})
     publish_report(report, paths, workspace.folder, config.tracking, lambda text: log(text.plain))
-    return night.model_copy(update={"slower": tuple(slower), "speed": tuple(others)})
 
 
 def _write(folder: Path, files: dict[str, str]) -> list[Path]:

@@ -7,6 +7,7 @@ import math
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question
 from quorumlab.sim_core.analysis.comparison.report import compare_pairs
@@ -14,19 +15,42 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed
 
-Pairs = Mapping[str, tuple[Sequence[RunRecord], Sequence[RunRecord]]]
-"""The old and the new runs of each point, by its new label."""
 NUMBERED = re.compile(r"p\d+(_.*)?")
 """A label that only counts the points of a design."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
 OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
 """It is a finding at this share of the level, so that it adds few false ones."""
+
+
+class Older(NamedTuple):
+    """The runs of a point in a third, older experiment, which some metric is to be compared with."""
+
+    experiment: str
+    runs: Sequence[RunRecord]
+
+
+class _Point(NamedTuple):
+    """The old and the new runs of a point."""
+
+    was: Sequence[RunRecord]
+    now: Sequence[RunRecord]
+    older: Mapping[str, Older]
+    """What takes the place of `was`, by metric."""
+
+    def earlier(self, metric: str) -> Sequence[RunRecord]:
+        return self.older[metric].runs if metric in self.older else self.was
+
+    def baseline(self, label: str, metric: str) -> str:
+        if metric in self.older:
+            return f"{label} in {self.older[metric].experiment}"
+        return f"{label} before"
 
 
 @dataclass(frozen=True)
@@ -50,6 +74,8 @@ class Regression:
     """Those that were chosen for both experiments, if any."""
     others: frozenset[str] = frozenset()
     """The metrics that outcomes stand for, such as the last value of a cycle, and unused candidates."""
+    repeated: frozenset[tuple[str, str]] = frozenset()
+    """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
 
     @property
     def of_outcomes(self) -> Regression:
@@ -71,16 +97,23 @@ class Regression:
     @property
     def worse(self) -> list[str]:
         """Sentences on what is lost, or significantly worse by more than the smallest effect."""
-        found = list(filter(_is_worse, self.comparisons)) or filter(_is_worse, self.overall)
+        found = list(filter(is_worse, self.comparisons)) or filter(is_worse, self.overall)
         return [*(each.sentence for each in found), *self.lost]
 
 
-def _is_worse(comparison: Comparison) -> bool:
-    """A model without randomness needs no test, and missing values do not excuse a loss."""
+def loss_of(comparison: Comparison) -> float:
+    """Return by how much the mean is worse. A gain is negative, and without a direction it is 0."""
     sign = {Direction.HIGHER: -1, Direction.LOWER: 1}.get(comparison.meaning.better, 0)
-    loss = sign * (comparison.found.difference or 0)
+    return sign * (comparison.found.difference or 0.0)
+
+
+def is_worse(comparison: Comparison) -> bool:
+    """Return whether a loss is shown, and is larger than the smallest effect.
+
+    A model without randomness needs no test, and missing values do not excuse a loss.
+    """
     is_shown = comparison.verdict in (Verdict.WORSE, Verdict.UNTESTED, Verdict.INCOMPLETE)
-    return is_shown and loss > (comparison.smallest_effect or 0)
+    return is_shown and loss_of(comparison) > (comparison.smallest_effect or 0)
 
 
 def compare_versions(
@@ -89,10 +122,12 @@ def compare_versions(
     question: Question,
     *,
     is_design: bool = False,
+    older: Mapping[str, Mapping[str, Older]] | None = None,
 ) -> Regression:
     """Compare the points that both have, paired by seed. Today's meanings of the metrics count.
 
-    Holm's correction covers all points and metrics.
+    Holm's correction covers all points and metrics. `older` gives single results another baseline
+    than `before`, by the point's label in `before` and then by metric.
 
     Raises:
         UserError: a smallest effect names an unknown metric.
@@ -119,14 +154,17 @@ def compare_versions(
     )
     old, new = _by_label([replace(run, meanings=meanings) for run in before]), _by_label(after)
     partners, asked = same_points(before, after, is_design=is_design), directed(question.metrics)
-    pairs = {label: (old[was], new[label]) for label, was in partners.items()}
+    pairs = {
+        label: _Point(old[was], new[label], (older or {}).get(was, {}))
+        for label, was in partners.items()
+    }
     comparisons = _compared(pairs, question)
     lost = [
         f"{label} has no finite value of {name} any more"
-        for label, (was, now) in pairs.items()
+        for label, (was, now, _) in pairs.items()
         for name in sorted(asked.keys() & (defined(was) - defined(now)) - {*meanings.added})
     ]
-    moved = frozenset((label, name) for label in pairs for name in _moved(*pairs[label]))
+    moved = frozenset((label, name) for label, p in pairs.items() for name in _moved(p.was, p.now))
     candidates = [*meanings.main(known), *meanings.beyond_limit(known), *meanings.added]
     others = frozenset(n for n in candidates if meanings.outcomes and not meanings.outcome(n))
     told = [c for c in comparisons if c.metric not in others]
@@ -144,9 +182,17 @@ def compare_versions(
         ],
     }
     notes = tuple(f"{text}: {listed(names)}" for text, names in gaps.items() if names)
-    overall, outcomes = _overall(pairs, question), meanings.outcomes
     return Regression(
-        comparisons, tuple(lost), notes, overall, partners, moved, other_units, outcomes, others
+        comparisons=comparisons,
+        lost=tuple(lost),
+        notes=notes,
+        overall=_overall(pairs, question),
+        partners=partners,
+        moved=moved,
+        other_units=other_units,
+        outcomes=meanings.outcomes,
+        others=others,
+        repeated=_repeated(pairs, comparisons),
     )
 
 
@@ -169,23 +215,49 @@ def same_points(
     return {label: was for label, was in found.items() if was is not None}
 
 
-def _compared(pairs: Pairs, question: Question) -> tuple[Comparison, ...]:
+def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
     records: list[RunRecord] = []
     places, asked = [], directed(question.metrics)
-    for label, (was, now) in pairs.items():
-        baseline, both = f"{label} before", defined(was) & defined(now)
-        records += [*(replace(run, label=baseline) for run in was), *now]
-        places += [(label, baseline, metric) for metric in asked if metric in both]
+    for label, point in pairs.items():
+        both = defined(point.was) & defined(point.now)
+        baselines = {f"{label} before": point.was}
+        for metric in (metric for metric in asked if metric in both):
+            baselines[point.baseline(label, metric)] = point.earlier(metric)
+            places.append((label, point.baseline(label, metric), metric))
+        records += [replace(run, label=name) for name, runs in baselines.items() for run in runs]
+        records += point.now
     return compare_pairs(records, places, question) if places else ()
 
 
-def _overall(pairs: Pairs, question: Question) -> tuple[Comparison, ...]:
-    whole = [both for both in pairs.values() if all(map(defined, both))]
+def _repeated(
+    pairs: Mapping[str, _Point], comparisons: Sequence[Comparison]
+) -> frozenset[tuple[str, str]]:
+    """Return the results that an edit has not touched. No test could show that of a single run."""
+    is_repeated: dict[str, bool] = {}
+    for c in comparisons:
+        if c.baseline not in is_repeated:
+            point = pairs[c.point]
+            moved = _moved(point.earlier(c.metric), point.now)
+            is_repeated[c.baseline] = moved <= {*RESOURCES}
+    return frozenset(
+        (c.point, c.metric)
+        for c in comparisons
+        if is_repeated[c.baseline] and c.metric not in RESOURCES
+    )
+
+
+def _overall(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
+    whole = [point for point in pairs.values() if defined(point.was) and defined(point.now)]
     if len(whole) <= FEW_POINTS:
         return ()
-    olds, news = zip(*whole, strict=True)
-    metrics = [name for name in directed(question.metrics) if not is_measured(news[0], name)]
-    found = _compared({OVERALL: (_averaged(olds, metrics), _averaged(news, metrics))}, question)
+    metrics = [name for name in directed(question.metrics) if not is_measured(whole[0].now, name)]
+    was, now = (_averaged(runs, metrics) for runs in zip(*(p[:2] for p in whole), strict=True))
+    older = {
+        name: Older("their references", _averaged([p.earlier(name) for p in whole], [name]))
+        for name in metrics
+        if any(name in point.older for point in whole)
+    }
+    found = _compared({OVERALL: _Point(was, now, older)}, question)
     level = OVERALL_LEVEL * question.alpha
     return tuple(
         c for c in found if c.is_finding and c.p_adjusted is not None and c.p_adjusted < level

@@ -133,6 +133,9 @@ class ComparisonConfig(Frozen):
     """Percentiles across runs to report for each point, such as [50, 95]."""
     tradeoff: Added[TradeOffConfig | None] = None
     """Report the cost of each unit gained. Example: {cost: cost, effect: qalys}."""
+    timing_seconds: Added[Annotated[float, Field(ge=0)] | None] = None
+    """Time that a night of a scheduled study may spend on timing a changed model; 0 turns that off.
+    Null allows as long as the night's runs took, or a minute if that is longer."""
 
 
 class UntilConfig(Frozen):

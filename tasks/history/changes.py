@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import islice
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.analysis.regression import Regression, compare_versions
+from quorumlab.sim_core.analysis.references import Held
+from quorumlab.sim_core.analysis.regression import Older, Regression, compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, shared_units
 from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.findings.findings import Findings
@@ -18,6 +20,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -37,19 +40,32 @@ class Changes(NamedTuple):
 
 
 def changes_since(
-    ledger: Ledger, old: str, new: str, after: Sequence[RunRecord], question: Question
+    ledger: Ledger,
+    old: str,
+    new: str,
+    after: Sequence[RunRecord],
+    question: Question,
+    held: Sequence[Held] = (),
 ) -> Changes:
-    """Compare the runs of an experiment with those of an old one, in today's units and metrics."""
-    units, meanings = shared_units(ledger, [new, old]), meanings_of(after)
+    """Compare the runs of an experiment with those of an old one, in today's units and metrics.
+
+    The results of the old one that are `held` are taken from the experiments that they name.
+    """
+    names = list(dict.fromkeys([old, *(each.night for each in held)]))
+    units, meanings = shared_units(ledger, [new, *names]), meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
-    before = collect_results(ledger, old, metrics=asked, units=units).records
-    if question.leaves_outcomes_open:  # once for both, so that the same numbers are compared
-        then = replace(meanings_of(before), named=meanings.named)  # only the user's names count
-        before = [replace(run, meanings=then) for run in before]
-        every = with_stored_outcomes(ledger, [*after, *before])
-        after, before = every[: len(after)], every[len(after) :]
-    both = find_experiment(ledger, old), find_experiment(ledger, new)
-    found = compare_versions(before, after, question, is_design=has_design(*both))
+    earlier = {n: collect_results(ledger, n, metrics=asked, units=units).records for n in names}
+    if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
+        every = list(after)
+        for runs in earlier.values():
+            then = replace(meanings_of(runs), named=meanings.named)  # only the user's names count
+            every += [replace(run, meanings=then) for run in runs]
+        chosen = iter(with_stored_outcomes(ledger, every))
+        after = list(islice(chosen, len(after)))
+        earlier = {name: list(islice(chosen, len(runs))) for name, runs in earlier.items()}
+    before, both = earlier[old], (find_experiment(ledger, old), find_experiment(ledger, new))
+    older = _older(held, earlier, meanings_of(after))
+    found = compare_versions(before, after, question, is_design=has_design(*both), older=older)
     causes = [
         *_files(ledger, *both),
         *_of_experiment(*both),
@@ -60,6 +76,21 @@ def changes_since(
     of_units = list(units.warnings())
     answer = replace(findings.answer, notes=(*findings.answer.notes, *of_units))
     return Changes(causes, found, replace(findings, answer=answer), before, of_units)
+
+
+def _older(
+    held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]], meanings: Meanings
+) -> dict[str, dict[str, Older]]:
+    """Return the runs of the held results, with today's meanings of the metrics."""
+    runs: dict[tuple[str, str], list[RunRecord]] = {}
+    for name in {each.night for each in held}:
+        for run in earlier[name]:
+            runs.setdefault((name, run.label), []).append(replace(run, meanings=meanings))
+    older: dict[str, dict[str, Older]] = {}
+    for each in held:
+        own = runs.get((each.night, each.point_there), [])
+        older.setdefault(each.point, {})[each.metric] = Older(each.night, own)
+    return older
 
 
 def has_design(*experiments: Experiment) -> bool:

@@ -1,21 +1,22 @@
 """A repeated study as a regression test. A night is one dated experiment of it.
 
-Each night is compared with the last one that passed or was accepted. Its verdict is a file in its folder.
+Each night is compared with the last one that passed or was accepted, and its verdict is a file in
+its folder. That file also lists the results that keep an older reference, by the rule in
+`sim_core/analysis/references.py`. So the last good night knows every reference, and accepting a
+night makes it the reference of all its results. A verdict of an earlier release lists none.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
-from enum import StrEnum
 from itertools import count
 from typing import Any
 
-from pydantic import BaseModel, Field
-
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.regression import NO_DIRECTION
+from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
+from quorumlab.sim_core.analysis.regression import is_worse
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
@@ -23,93 +24,19 @@ from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.history.changes import Changes, changes_since
+from quorumlab.tasks.history.night_verdict import FILE
+from quorumlab.tasks.history.night_verdict import Night as Night
+from quorumlab.tasks.history.night_verdict import Status as Status
 from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.owner import owner_of
 
-FILE = "regression.json"
 SPEED_FOLDER = "speed"
 """In a night's folder and in its MLflow run: its benchmark, and the profile of a slowdown."""
-MAX_SENTENCES = 200
 MAX_TAG = 4_000
-
-
-class Status(StrEnum):
-    """How a night has ended."""
-
-    PASSED = "passed"
-    WORSE = "worse"
-    ACCEPTED = "accepted"
-
-
-class Night(BaseModel, frozen=True):
-    """The verdict on one dated experiment of a study."""
-
-    name: str
-    study: str
-    status: Status = Status.PASSED
-    reference: str | None = None
-    """The night that it was compared with; None for the first."""
-    changes: tuple[str, ...] = ()
-    """Files, libraries and settings that differ from the reference's."""
-    worse: tuple[str, ...] = ()
-    others: tuple[str, ...] = ()
-    """The remaining verdicts, significant ones first."""
-    notes: tuple[str, ...] = ()
-    slower: tuple[str, ...] = ()
-    """The points whose runs take longer than in the reference's version. They leave `status` alone."""
-    speed: tuple[str, ...] = ()
-    """The remaining sentences about speed."""
-    decided_at: float = Field(default_factory=time.time)
-
-    @property
-    def headline(self) -> str:
-        """What has changed, and the first thing that got worse."""
-        if self.reference is None:
-            return "This is the first night of the study. The next will be compared with it."
-        if not self.changes:
-            return f"Nothing has changed since {self.reference}, so nothing was simulated."
-        more = f", and {len(self.worse) - 1} more" if len(self.worse) > 1 else ""
-        result = (
-            "No result is worse by more than the smallest effect"
-            if self.others
-            else "No result could be compared"
-        )
-        if undirected := [note for note in self.notes if note.startswith(NO_DIRECTION)]:
-            result += f". {undirected[0]}"
-        text = f"Since {self.reference}: {listed(self.changes)}. {self.worse[0] + more if self.worse else result}."
-        n_more = len(self.slower) - 1
-        return (
-            f"{text} {self.slower[0]}{f', and {n_more} more' * bool(n_more)}."
-            if self.slower
-            else text
-        )
-
-    @property
-    def advice(self) -> str:
-        """What to do about a worse night."""
-        return f"If this is intended, run: quorumlab accept {self.name}"
-
-    def to_markdown(self) -> str:
-        """Return the verdict as a page."""
-        title = f"# {self.name}: {self.status}{', and slower' * bool(self.slower)}"
-        parts = [title, for_markdown(self.headline)]
-        if self.status == Status.WORSE:
-            parts.append(for_markdown(self.advice))
-        for title, lines in {
-            "Worse": self.worse,
-            "Speed": (*self.slower, *self.speed),
-            "Notes": self.notes,
-            "Other results": self.others,
-        }.items():
-            items = [f"- {for_markdown(line)}" for line in lines[:MAX_SENTENCES]]
-            if len(lines) > MAX_SENTENCES:
-                items.append(f"- more in {FILE}")
-            parts += [f"## {title}", "\n".join(items)] if items else []
-        return "\n\n".join(parts)
 
 
 def dated_names(title: str) -> Iterator[str]:
@@ -132,7 +59,7 @@ def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str)
 def judge_night(
     workspace: Workspace, ledger: Ledger, study: str, config: ExperimentConfig
 ) -> Night:
-    """Compare a finished experiment with the study's reference, and store the verdict.
+    """Compare a finished experiment with the references of its results, and store the verdict.
 
     Raises:
         WorkspaceError: the verdict of an earlier night is damaged.
@@ -140,27 +67,131 @@ def judge_night(
     name = str(config.experiment.name)
     after = collect_results(ledger, name).records
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
-    if (reference := _reference(workspace, ledger, study)) is not None:
-        changes = changes_since(ledger, reference, name, after, Question.of(config))
-        found: dict[str, Any] = {"reference": reference}
-        if _runs(changes.before) != _runs(after):
-            regression, worse = changes.regression, changes.regression.worse
-            every = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
-            ranked = sorted(every, key=lambda each: not each.is_finding)
-            found |= {
-                "status": Status.WORSE if worse else Status.PASSED,
-                "changes": _causes(changes, after),
-                "worse": tuple(worse),
-                "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
-                "notes": tuple(dict.fromkeys([*night.notes, *changes.of_units, *regression.notes])),
-            }
-        night = night.model_copy(update=found)
+    if good := _good_nights(workspace, ledger, study):
+        night = night.model_copy(update=_verdict(ledger, good, config, after, night.notes))
     write_night(workspace, night)
     return night
 
 
+def _verdict(
+    ledger: Ledger,
+    good: Sequence[Night],
+    config: ExperimentConfig,
+    after: Sequence[RunRecord],
+    warnings: Sequence[str],
+) -> dict[str, Any]:
+    """Return the fields of a night that follows the `good` ones."""
+    last, name, question = good[-1], str(config.experiment.name), Question.of(config)
+    held, of_deleted = _references(good)
+    changes = changes_since(ledger, last.name, name, after, question, held)
+    is_repeat = _runs(changes.before) == _runs(after)
+    found: dict[str, Any] = {"reference": last.name}
+    if last.status == Status.PASSED:
+        found["speed_held"] = last.speed_held
+    if is_repeat and not held:
+        return found
+    if is_repeat and not of_deleted and _has_same_evidence(ledger, last, config):
+        # Testing the same runs a second time would be a second chance of a false alarm.
+        kept = {"held": last.held, "undecided": last.undecided}
+        advice = _how_to_know(last.undecided, last.replicates_needed, last.held)
+        return (
+            found
+            | kept
+            | {"replicates_needed": last.replicates_needed, "notes": (*advice, *warnings)}
+        )
+    regression, worse = changes.regression, changes.regression.worse
+    every = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
+    ranked = sorted(every, key=lambda each: not each.is_finding)
+    staying = tuple(held_after(regression, last.name, held, question.alpha))
+    open_results = undecided(regression)
+    names = tuple(f"{c.metric} of {c.point}" for c in open_results)
+    n_needed = replicates_to_know(open_results, question.alpha)
+    notes = [
+        *_how_to_know(names, n_needed, staying),
+        *_where_losses_began(changes, staying, last.name, name),
+        *of_deleted,
+        *warnings,
+        *changes.of_units,
+        *regression.notes,
+    ]
+    return found | {
+        "status": Status.WORSE if worse else Status.PASSED,
+        "changes": () if is_repeat else _causes(changes, after),
+        "worse": tuple(worse),
+        "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
+        "undecided": names,
+        "replicates_needed": n_needed,
+        "held": staying,
+        "notes": tuple(dict.fromkeys(notes)),
+    }
+
+
+def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
+    """Return the results that the last good night is not the reference of, and notes on lost ones.
+
+    A deleted night is replaced by the oldest one that was compared with it, so that as much of the
+    history as possible still counts.
+    """
+    last = good[-1]
+    if last.status == Status.ACCEPTED:
+        return [], []
+    names = {night.name for night in good[:-1]}
+    heirs: dict[tuple[str, str, str], tuple[str, str]] = {}
+    for night in good:
+        for each in night.held:
+            heirs.setdefault((each.night, each.point_there, each.metric), (night.name, each.point))
+    held, notes = [], []
+    for each in last.held:
+        if each.night in names:
+            held.append(each)
+            continue
+        heir, point = heirs[each.night, each.point_there, each.metric]
+        held.append(each.model_copy(update={"night": heir, "point_there": point}))
+        notes.append(
+            f"The reference {each.night} is gone, so {heir} takes its place. "
+            "A loss between these two is not seen any more"
+        )
+    return held, notes
+
+
+def _has_same_evidence(ledger: Ledger, last: Night, config: ExperimentConfig) -> bool:
+    """Return whether the question is still that of the last night, and no reference was extended."""
+    if Question.of(readable_config(find_experiment(ledger, last.name))) != Question.of(config):
+        return False
+    names = {last.name, *(each.night for each in last.held)}
+    return all(find_experiment(ledger, name).updated_at <= last.decided_at for name in names)
+
+
+def _how_to_know(results: Sequence[str], n_needed: int | None, held: Sequence[Held]) -> list[str]:
+    """Return the advice for undecided results. Runs are compared in pairs, so both sides need more."""
+    wanted = set(results)
+    nights = dict.fromkeys(
+        each.night for each in held if f"{each.metric} of {each.point}" in wanted
+    )
+    if not nights:
+        return []
+    setting = f"experiment.replicates={n_needed or 'N'}"
+    commands = listed([f"quorumlab resume {night} {setting}" for night in nights])
+    more = "" if n_needed else ", with a larger N,"
+    return [
+        f"To know, set {setting}{more} in the study, and give the reference as many: {commands}"
+    ]
+
+
+def _where_losses_began(changes: Changes, held: Sequence[Held], last: str, name: str) -> list[str]:
+    """Return a note for each older night that a result is worse than."""
+    worse = {(c.point, c.metric) for c in changes.regression.comparisons if is_worse(c)}
+    nights = dict.fromkeys(each.night for each in held if (each.point, each.metric) in worse)
+    return [
+        f"Smaller losses may have added up since {night}. "
+        f"To see all that has changed, run: quorumlab compare {name} --against {night}"
+        for night in nights
+        if night != last
+    ]
+
+
 def accept_night(workspace: Workspace, ledger: Ledger, name: str) -> Night:
-    """Make a night the reference of its study.
+    """Make a night the reference of all its results, and of their speed.
 
     Raises:
         UserError: there is no such night.
@@ -229,10 +260,11 @@ def write_night(workspace: Workspace, night: Night) -> None:
         write_whole(folder / FILE, night.model_dump_json(indent=2).encode())
 
 
-def _reference(workspace: Workspace, ledger: Ledger, study: str) -> str | None:
+def _good_nights(workspace: Workspace, ledger: Ledger, study: str) -> list[Night]:
+    """Return the nights of a study that passed or were accepted, in the order of those decisions."""
     nights = filter(None, (read_night(workspace, each.name) for each in ledger.experiments()))
     good = [night for night in nights if night.study == study and night.status != Status.WORSE]
-    return max(good, key=lambda night: night.decided_at).name if good else None
+    return sorted(good, key=lambda night: night.decided_at)
 
 
 def _runs(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:

@@ -72,6 +72,8 @@ class Subject:
     """Files of the user's that its runs have changed, because no copy has them."""
     read_outside: set[str] = field(default_factory=set)
     """Files that its runs have read or imported as they are today."""
+    interrupt: Callable[[], None] = lambda: None
+    """Is called again and again while it runs. An error that it raises stops the run."""
     _scripts: dict[int, str] = field(default_factory=dict)
 
     @property
@@ -227,11 +229,17 @@ class Subject:
 
     def _limit(self, factor: float) -> Callable[[], None]:
         limit = self.runs[0].max_seconds
-        return time_limit(
+        check_limit = time_limit(
             factor * limit,
             f"a run exceeded limits.max_seconds={limit:g}. Raise the limit",
             RunTimeout,
         )
+
+        def poll() -> None:
+            self.interrupt()
+            check_limit()
+
+        return poll
 
     def _failure(self, reason: str) -> ModelFailed:
         who = " ".join(filter(None, [self.name, "fails", self.version_name]))

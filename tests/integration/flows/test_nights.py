@@ -1,0 +1,91 @@
+"""The references of a scheduled study, through its ledger and its files."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.experiment import run_experiment
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.history.nights import judge_night
+from tests.support.commands.inline import call
+
+MODEL = """
+import random
+
+def shop(seed):
+    cost, noise = map(float, open("cost.txt").read().split())
+    usual = 1 + random.Random(seed).random() / 100
+    return {"cost_per_day": cost * usual + random.Random(f"{seed} {noise}").gauss(0, noise)}
+"""
+SETTINGS = (
+    "model=external program=model.py:shop executor=inline orchestrator=none tracking=off "
+    "validation=off output.plots=false output.tables=false comparison.metrics=[cost_per_day:lower]"
+)
+KEYS_OF_0_5 = "name study status reference changes worse others notes slower speed decided_at"
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("QUORUMLAB_WORKSPACE", raising=False)
+    Path("model.py").write_text(MODEL)
+
+
+def night(name, cost, noise=0, replicates=4):
+    Path("cost.txt").write_text(f"{cost} {noise}")
+    own = [f"experiment.name={name}", f"experiment.replicates={replicates}"]
+    config, points = compose_experiment([*SETTINGS.split(), *own])
+    run_experiment(config, points)
+    with opened(Path("workspace")) as (workspace, ledger):
+        return judge_night(workspace, ledger, "example", config)
+
+
+def do(*words):
+    done = call(*words)
+    assert done.code == 0, done
+
+
+def test_small_losses_add_up_from_a_night_of_0_5_until_they_are_accepted():
+    night("a", 100)
+    file = Path("workspace/experiments/a/regression.json")
+    stored = json.loads(file.read_text())
+    file.write_text(json.dumps({key: stored[key] for key in KEYS_OF_0_5.split()}))
+    assert night("b", 103).headline.endswith("No result is worse by more than the smallest effect.")
+    do("clean")
+    worse = night("c", 106)
+    assert (worse.status, worse.reference) == ("worse", "b")
+    assert "with base in a" in worse.headline
+    do(*worse.notes[0].partition("run: quorumlab ")[2].split())
+    do("accept", "c")
+    after = night("d", 109)
+    assert (after.status, [each.night for each in after.held]) == ("passed", ["c"])
+
+
+@pytest.mark.nightly
+def test_deleted_reference_is_replaced_by_the_oldest_night_after_it():
+    for name, cost in {"a": 100, "b": 101, "c": 104}.items():
+        night(name, cost)
+    do("clean", "a", "--yes")
+    found = night("d", 107)
+    assert "with base in b" in found.worse[0]
+    assert any("a is gone, so b takes its place" in note for note in found.notes)
+
+
+@pytest.mark.nightly
+def test_undecided_night_moves_no_reference_and_its_advice_decides_it():
+    night("a", 100)
+    unknown = night("b", 110, noise=12)
+    assert (unknown.status, unknown.undecided) == ("passed", ("cost_per_day of base",))
+    assert "too few replicates to know" in unknown.headline
+    again = night("c", 110, noise=12)
+    assert again.headline.startswith("Nothing has changed since b")
+    assert (again.undecided, again.held, again.notes[0]) == (
+        unknown.undecided,
+        unknown.held,
+        unknown.notes[0],
+    )
+    do(*unknown.notes[0].partition(": quorumlab ")[2].split())
+    known = night("d", 110, noise=12, replicates=unknown.replicates_needed)
+    assert (known.status, known.undecided) == ("worse", ())
