@@ -11,6 +11,7 @@ import re
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -270,7 +271,8 @@ def _results(
             console.print(str(failure), style="bold red", markup=False)
     if failure is not None and raise_on_failure:
         raise failure
-    results = load(name, workspace=config.workspace)
+    of_the_call = tuple(filter(None, [*doubts, config.tracking.warning]))
+    results = replace(load(name, workspace=config.workspace), _of_the_call=of_the_call)
     results = BatchResults(**vars(results)) if has_rows else results
     if progress is not None:
         progress.give_way_to(results)

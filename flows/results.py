@@ -58,6 +58,8 @@ class Results(RunData, ResultCharts):
     _conclude: Callable[[], Findings] = field(repr=False)
     """Analyses the runs at its first call, which a reader of tables never makes."""
     _history: History = field(repr=False)
+    _of_the_call: Sequence[str] = field(default=(), repr=False)
+    """Warnings about the call that has returned it, which `quiet` keeps off the screen."""
 
     @property
     def answer(self) -> str:
@@ -88,8 +90,8 @@ class Results(RunData, ResultCharts):
 
     @property
     def warnings(self) -> list[str]:
-        """What speaks against trusting the results."""
-        return list(map(str, self._conclude().warnings))
+        """What speaks against trusting the results, and what the call has warned of."""
+        return [*map(str, self._conclude().warnings), *self._of_the_call]
 
     @property
     def effects(self) -> pd.DataFrame:

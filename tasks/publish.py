@@ -49,6 +49,7 @@ def publish(
     ended = [r for r in outcome.results.records if r.state in ENDED]
     if not _is_due(outcome):
         return outcome  # another command is extending it or repeating a run, and will publish
+    again = again or session.config.tracking.kind == "mlflow_caller"  # its run is new each time
     if not (again or publisher) and made.are_current() and all(r.published for r in ended):
         known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
         return replace(outcome, publication=Publication(known))

@@ -159,7 +159,7 @@ def _delete_from_mlflow(
     places = []
     with suppress(ValidationError):  # written by another version
         tracking = TrackingConfig.model_validate(experiment.config.get("tracking", {}))
-        places += [tracking] if tracking.kind == "mlflow_server" else []
+        places += [tracking] if tracking.kind in ("mlflow_server", "mlflow_caller") else []
     if (workspace.folder / "mlflow.db").exists():
         places.append(TrackingConfig(kind="mlflow_local"))
     if not places:

@@ -269,7 +269,8 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
-        tracking = TrackingConfig(**tracking.model_dump() | {"kind": "mlflow_server", "uri": to})
+        kept = tracking.model_dump(exclude={"caller"})  # its run is in another store
+        tracking = TrackingConfig(**kept | {"kind": "mlflow_server", "uri": to})
     tracking_address(tracking, config.workspace)
     output = config.output.model_copy(update={"tables": True, "plots": True})
     changes = {"tracking": tracking, "output": output}

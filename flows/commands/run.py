@@ -65,6 +65,8 @@ from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
 
 KEEP_OLD = "Keep it under a dated name, and run again?"
+_said = {""}
+"""Warnings that a program gets only at its first experiment."""
 
 
 def launch_experiment(
@@ -116,6 +118,9 @@ def launch_study(
             job = submit(config, points, plan) if is_for_slurm(config) else None
         is_first = not any(open_workspace(config.workspace).experiment(plan.name).parent.glob("*"))
         terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
+        if config.tracking.warning not in _said:
+            _said.add(config.tracking.warning)
+            terminal.warn(config.tracking.warning)
         if job is not None:
             return _follow(job, terminal, waits=waits)
         try:

@@ -13,6 +13,7 @@ from typing import Any
 from hydra.types import RunMode
 
 from quorumlab.flows.config.calibration import with_observations
+from quorumlab.flows.config.callers_mlflow import with_callers_mlflow
 from quorumlab.flows.config.command_line import with_command
 from quorumlab.flows.config.derived_values import with_needed_interpolations
 from quorumlab.flows.config.design_points import design_points
@@ -108,7 +109,7 @@ def compose_experiment(
         check_variables(config, found, unresolved(config_name, sweeps[0]).values)
         config, found = with_needed_interpolations(config, found)
         flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
-        return with_command(config, typed, flags), found
+        return with_command(with_callers_mlflow(config, overrides), typed, flags), found
 
 
 def compose_study(
@@ -225,6 +226,7 @@ def compose_optimisation(
                 "an optimisation chooses its points itself: leave out points of a study and "
                 "design, and put what varies into optimise.factors"
             )
+        config = with_callers_mlflow(config, overrides)
         config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
         check_variables(config, [], unresolved(config_name, overrides).values)
         return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])

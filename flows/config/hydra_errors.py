@@ -168,7 +168,7 @@ def known_keys() -> list[str]:
                 keys += walk(part, f"{prefix}{key}.")
         return keys
 
-    internal = {"experiment": {"title"}, "optimise": {"choices"}}  # the command fills them in
+    internal = {"optimise": {"choices"}}  # the command fills them in
     internal |= {
         "uncertainty": {"content", "warnings"},
         "calibrate": {"content"},

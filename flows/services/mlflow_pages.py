@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-import json
 import os
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote, urlsplit
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.mlflow.additions import PARENT
 from quorumlab.tasks.mlflow.client import tracking_address
-from quorumlab.tasks.mlflow.groups import group_names, runs_filter, saved_view
+from quorumlab.tasks.mlflow.groups import (
+    MAX_COMPARED,
+    ONLY_TRAINING,
+    comparison_page,
+    group_names,
+    runs_filter,
+)
 from quorumlab.tasks.mlflow.owner import Owner
 from quorumlab.tasks.session import Session
 
 ALL_POINTS = "All points in MLflow"
-MAX_COMPARED = 30
-"""Points that MLflow shows side by side."""
 ANSWER_SECONDS, LINK_SECONDS = 5.0, 1.0
-ONLY_TRAINING = "workflowType=machine_learning"
-"""Without it MLflow's menu is the one for language models."""
 
 
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
@@ -56,20 +59,22 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
             answer = http.post("runs/search", json=question).raise_for_status()
     except httpx.HTTPError as error:
         raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
-    points = [run["info"] for run in answer.json().get("runs", [])]
-    if not points:
+    runs = answer.json().get("runs", [])
+    if not runs:
         return {}
-    number = points[0]["experiment_id"]
-    (group,) = (each for each in found.json()["experiments"] if each["experiment_id"] == number)
-    view = saved_view({tag["key"]: tag["value"] for tag in group.get("tags", [])}, name, mark)
-    ids = quote(json.dumps([point["run_id"] for point in points]))
-    page = _pages_of(server)
+    number, page = runs[0]["info"]["experiment_id"], _pages_of(server)
+    # A program's runs may each have a copy of the points. The last is the latest.
+    parents = [_tag(run, PARENT) for run in runs]
+    ids = [run["info"]["run_id"] for run in runs if _tag(run, PARENT) == parents[-1]]
+    listed = f"runs/{parents[-1]}?" if parents[-1] else f"runs?searchFilter={quote(wanted)}&"
     return {
-        ALL_POINTS: f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&viewStateShareKey={view or name}",
-        "Points side by side in MLflow": (
-            f"{page}/compare-runs?runs={ids}&experiments={quote(json.dumps([number]))}&{ONLY_TRAINING}"
-        ),
+        ALL_POINTS: f"{page}/experiments/{number}/{listed}{ONLY_TRAINING}",
+        "Points side by side in MLflow": page.removesuffix("#") + comparison_page(number, ids),
     }
+
+
+def _tag(run: dict[str, Any], key: str) -> str | None:
+    return next((tag["value"] for tag in run["data"].get("tags", []) if tag["key"] == key), None)
 
 
 def live_link(session: Session) -> str | None:
@@ -87,6 +92,10 @@ def live_link(session: Session) -> str | None:
     import httpx
 
     title, page = group_names(session.experiment())[0], _pages_of(server)
+    if (caller := tracking.caller) is not None:
+        if caller.experiment_id.isdigit():
+            return f"{page}/experiments/{caller.experiment_id}/runs?{ONLY_TRAINING}"
+        title = caller.experiment_name or title
     address = f"{server.rstrip('/')}/api/2.0/mlflow/experiments/get-by-name"
     try:
         found = httpx.get(address, params={"experiment_name": title}, timeout=LINK_SECONDS)

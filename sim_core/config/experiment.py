@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 import re
 from functools import cache
 from pathlib import Path
@@ -94,8 +95,8 @@ class ExperimentSection(Frozen):
 
     name: Name | None = None
     """Experiment name. Defaults to the study's name plus a hash of the configuration."""
-    title: Name = Field("experiment", json_schema_extra={"readOnly": True})
-    """Study name, which groups experiments in MLflow. Filled in automatically."""
+    title: Name = "experiment"
+    """Name of the MLflow experiment that gets its runs. Defaults to the study's name, or else the model's."""
     seed: int = Field(1, ge=0, lt=2**63)
     """Root seed. Replicates with the same number use the same seed at every point."""
     replicates: int = Field(5, ge=1, le=100_000)
@@ -165,6 +166,7 @@ class LimitsConfig(Frozen):
     """Maximum attempts per run when its worker dies."""
 
 
+WITH_PASSWORD = re.compile(r"//[^/]*:.*@|password=")
 MAX_COMMAND = 10_000
 
 
@@ -210,21 +212,35 @@ class OrchestratorConfig(Frozen):
     """`prefect` runs a flow that you can monitor and schedule; `none` runs without a server."""
 
 
+class CallersPlace(Frozen):
+    """What a calling program has chosen in MLflow. What it has not chosen is empty."""
+
+    run_id: str = Field("", pattern=r"^[\w-]*$")
+    experiment_id: str = ""
+    experiment_name: str = ""
+
+
 class TrackingConfig(Frozen):
     """Where results are published."""
 
-    kind: Literal["mlflow_local", "mlflow_server", "off"] = "mlflow_local"
+    kind: Literal["mlflow_local", "mlflow_server", "mlflow_caller", "off"] = "mlflow_local"
     uri: str | None = None
     """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
     prefix: str = Field("", pattern=r"^/?([\w@+-][\w@+. -]*/)*[\w@+ -]*$", max_length=200)
     """Start of the names of MLflow's experiments. Databricks needs a folder, such as `/Shared/`."""
     replicates: bool = False
     """Whether each replicate becomes a child run of its point."""
+    caller: CallersPlace | None = Field(
+        None, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """With `mlflow_caller`, the caller's experiment and run. Filled in automatically."""
+    warning: str = Field("", exclude=True, json_schema_extra={"readOnly": True})
+    """Says that the default has passed over the caller's store. It is not stored."""
 
     @field_validator("uri")
     @classmethod
     def _has_no_password(cls, uri: str | None) -> str | None:
-        if re.search(r"//[^/]*:.*@|password=", uri or ""):
+        if WITH_PASSWORD.search(uri or ""):
             raise HasPassword(
                 "contains a password, which would be stored with the experiment. Put the address "
                 "in MLFLOW_TRACKING_URI, or set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD"

@@ -14,6 +14,7 @@ from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
+from quorumlab.tasks.mlflow.names import RESULT
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
@@ -86,12 +87,19 @@ def additions_to(
         tags={key: value for key, value in tags.items() if is_added("tag", key, value)},
         note="\n".join(line for line in lines if line != EARLIER).strip(),
         params={key: value for key, value in data.params.items() if is_added("param", key)},
-        metrics=[key for key in lasting_metrics(run) if is_added("metric", key)],
+        metrics=[
+            k for k in lasting_metrics(run) if is_added("metric", k) and not _is_result(run, k)
+        ],
         files={path: size for path, size in files.items() if is_added("file", path, size)},
         children=search_runs(client, run.info.experiment_id, PARENT, run_id),
         datasets=run.inputs.dataset_inputs if run.inputs else [],
         has_models=bool(run.outputs and run.outputs.model_outputs),
     )
+
+
+def _is_result(run: Run, key: str) -> bool:
+    """Return whether a metric may be the first result of a live point, whose record lists no metrics."""
+    return SHOWN_BY in run.data.tags and key.startswith(RESULT)
 
 
 def lasting_metrics(run: Run) -> dict[str, float]:

@@ -9,10 +9,11 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.tasks.mlflow.additions import LIVE, has_room_for, tags_to_update
+from quorumlab.tasks.mlflow.additions import LIVE, has_room_for, record_of, tags_to_update
 from quorumlab.tasks.mlflow.content import Content
 from quorumlab.tasks.mlflow.creation import NewRun
-from quorumlab.tasks.mlflow.owner import KIND, SUBJECT
+from quorumlab.tasks.mlflow.names import RESULT
+from quorumlab.tasks.mlflow.owner import CONTENT, KIND, SUBJECT, Owner
 
 if TYPE_CHECKING:
     from mlflow.entities import Run
@@ -26,6 +27,14 @@ MEAN = f"{LIVE}mean/"
 def is_live(run: Run) -> bool:
     """Return whether a run shows progress and has no results yet."""
     return run.data.tags.get(KIND) in KINDS.values()
+
+
+def live_tags(
+    owner: Owner, content: Content, parent: str | None, more: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the tags of a run that has no results yet."""
+    tags = {**owner.tags_of(content, parent), **more, CONTENT: "live", KIND: KINDS[content.kind]}
+    return tags | record_of(tags, content.params, (), {})
 
 
 def counts(states: Counter[str]) -> dict[str, float]:
@@ -44,25 +53,46 @@ class LiveRuns:
         """Sort them by subject. One has several if its parameters changed between commands."""
         self._by_subject: dict[str, list[Run]] = {}
         for run in filter(is_live, runs):
-            self._by_subject.setdefault(run.data.tags.get(SUBJECT, ""), []).append(run)
+            self.add(run)
+
+    def add(self, run: Run) -> None:
+        """Add one."""
+        self._by_subject.setdefault(run.data.tags.get(SUBJECT, ""), []).append(run)
 
     def find(self, content: Content) -> Run | None:
         """Return the one that can show a content. MLflow cannot change a parameter."""
-        found = self._by_subject.get(content.subject, ())
+        found = (
+            run for run in self._by_subject.get(content.subject, ()) if _opens_on(run, content)
+        )
         return next((run for run in found if has_room_for(run, content.params)), None)
 
     def completed_by(self, content: Content, new: NewRun) -> NewRun:
         """Return what to write to a content's live run, or `new` itself if a new run is needed."""
         run = self.find(content)
-        if run is None or any(k.startswith(LIVE) or k in run.data.metrics for k, *_ in new.metrics):
+        metrics = [each for each in new.metrics if not _is_shown_live(each[0], run)]
+        if run is None or any(k.startswith(LIVE) or k in run.data.metrics for k, *_ in metrics):
             return new
         return new._replace(
             existing=run.info,
             tags=tags_to_update(run, new.tags),
             params={key: value for key, value in new.params.items() if key not in run.data.params},
-            metrics=[*new.metrics, *_last_values(run, content)],
+            metrics=[*_last_values(run, content), *metrics],
             end_ms=run.info.start_time + new.end_ms - new.start_ms,
         )
+
+
+def _opens_on(run: Run, content: Content) -> bool:
+    """Return whether a comparison with this run would open on its result, if it has one.
+
+    It would open on a count if that was logged before any run had finished and named the results.
+    """
+    wanted, first = (next(iter(each), "") for each in (content.metrics, run.data.metrics))
+    return not wanted.startswith(RESULT) or first in ("", wanted)
+
+
+def _is_shown_live(key: str, run: Run | None) -> bool:
+    """Return whether a metric is the first result of a live point. Its curve ends at the final value."""
+    return run is not None and key.startswith(RESULT) and key in run.data.metrics
 
 
 def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]]:
@@ -73,6 +103,7 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     """
     final: Mapping[str, float] = {
         **counts(Counter(record.state for record in content.records)),
+        **content.metrics,
         **{MEAN + key: value for key, value in content.metrics.items()},
     }
     now = round(1e3 * time.time())
@@ -80,7 +111,7 @@ def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]
     return [
         (last.key, final.get(last.key, math.nan), now, max(step, last.step + 1))
         for last in run.data.to_proto().metrics
-        if last.key.startswith(MEAN)
+        if last.key.startswith((RESULT, MEAN))
         or last.key in (FINISHED, FAILED)
         or (last.key == PLANNED and not content.lacks_runs)
     ]

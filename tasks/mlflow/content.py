@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import json
 import math
+import re
+import statistics
+import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,7 +25,6 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.text.messages import shortened, without_logins
@@ -36,6 +38,7 @@ from quorumlab.tasks.mlflow.curves import (
     mean_curves,
     system_metrics,
 )
+from quorumlab.tasks.mlflow.names import OWN, RESULT, first_result, settings_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
@@ -43,11 +46,15 @@ FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
-OWN = "parameters."
+WHOLE = "experiment"
+"""The subject of the experiment's own run."""
+STARTED = "started"
+"""A parameter with the time at which the experiment began. It tells apart the points of two sweeps."""
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
+UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
 MAX_FRAMES, MAX_LINE = 3, 300
-MAX_NOTE = 4_000
-"""Characters of a description, which leaves users some room in it."""
+MAX_NOTE = 3_000
+"""Characters of a description, which leaves room for a link to the points, and for users."""
 
 
 @dataclass(frozen=True)
@@ -75,6 +82,8 @@ class Content:
     """Whether it has replicates that have not ended, which `records` leaves out."""
     accepts_failures: bool = False
     """Whether failed runs are a part of its result."""
+    began_ms: int | None = None
+    """When it was asked for, if that is not when its first replicate began, which may be reused."""
 
     @property
     def subject(self) -> str:
@@ -90,11 +99,6 @@ class Content:
         return content_hash([heads, for_json(shown)])
 
     @property
-    def has_errors(self) -> bool:
-        """Whether its description says why a run has no result."""
-        return any(record.error for record in self.records)
-
-    @property
     def is_finished(self) -> bool:
         """Whether all its replicates have a valid result, or need none."""
         if self.accepts_failures:
@@ -103,8 +107,8 @@ class Content:
 
     @cached_property
     def start_ms(self) -> int:
-        """When its first replicate began."""
-        return _start_ms(self.records)
+        """Its time in MLflow's column *Created*."""
+        return self.began_ms or _start_ms(self.records)
 
     @property
     def end_ms(self) -> int:
@@ -131,16 +135,19 @@ def contents_of(
         if record.state in ENDED:
             ended.setdefault(record.point_index, []).append(record)
     incomplete = {r.point_index for r in results.records if r.state not in ENDED}
-    params = _params({index: records[0] for index, records in ended.items()})
+    settings = settings_of({index: records[0] for index, records in ended.items()})
+    started = {STARTED: time.strftime("%b %d %Y %H:%M:%S", time.localtime(experiment.created_at))}
+    params = {index: each.params | started for index, each in settings.items()}
     shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
     found = outcome.conclusion
     whole = partial(
         Content,
-        name=experiment.name,
+        name=_name_of(experiment, list(params.values())[: None if found.is_sample else 1]),
         kind="experiment",
         records=results.records,
         metrics=found.metrics,
+        began_ms=round(1e3 * experiment.created_at),
         curves=partial(_with_machine, _round_curves(outcome), folder),
         folder=folder,
         lacks_runs=outcome.state != State.FINISHED,
@@ -148,18 +155,24 @@ def contents_of(
     )
     if not found.is_sample:  # its points have no means
         fitted = _fitted(results.records[0])
-        return [whole(params=params[0] | fitted, tags=_origin(experiment, source_of({})))]
+        tags = settings[0].tags | _origin(experiment, source_of({}))
+        return [whole(params=params[0] | fitted, tags=tags)]
     keys, tables = metric_keys(results), _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
+    first = first_result(results.meanings.main(keys), results.records[0])
     points = [
         Content(
             name=records[0].label,
             kind="point",
             records=records,
             params=params[index],
-            metrics=flat_intervals(results.points[index], keys),
-            tags=_origin(experiment, source_of(experiment.points[index]["settings"])),
+            metrics=_with_result(
+                flat_intervals(results.points[index], keys), keys.get(first or "")
+            ),
+            tags=settings[index].tags
+            | _origin(experiment, source_of(experiment.points[index]["settings"])),
+            parent=WHOLE,
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
             lacks_runs=index in incomplete,
@@ -171,23 +184,42 @@ def contents_of(
     of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     tags = _common(point.tags for point in points)
-    return [*points, *nested, whole(params=_common(params.values()), tags=tags)]
+    result = RESULT + keys.get(first or "", "")
+    means = [point.metrics[result] for point in points if result in point.metrics]
+    metrics = ({result: statistics.mean(means)} if means else {}) | dict(found.metrics)
+    return [*points, *nested, whole(params=_common(params.values()), tags=tags, metrics=metrics)]
+
+
+def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:
+    """Return metrics that begin with the copy on which MLflow's comparison opens."""
+    return (
+        {RESULT + key: metrics[key], **metrics} if key is not None and key in metrics else metrics
+    )
+
+
+def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str:
+    """Return the name of an experiment's run. One that is only a hash gets its time and what was swept."""
+    title = experiment.config.get("experiment", {}).get("title", "")
+    if not re.fullmatch(rf"{re.escape(title)}-[0-9a-f]{{8}}", experiment.name):
+        return experiment.name
+    same = _common(params)
+    swept = ", ".join(key.removeprefix(OWN) for key in params[0] if key not in same)
+    began = time.strftime("%b %d %H:%M", time.localtime(experiment.created_at))
+    return " ".join(filter(None, [began, shortened(swept), f"({experiment.name})"]))
 
 
 def outline_of_point(first: RunRecord) -> Content:
     """Return what is known of a point before it has results, given its first run."""
-    params = _params({0: first})[0]
-    return Content(
-        first.label, "point", [first], params, {}, {}, list, note=_own_parameters(params)
-    )
+    params = settings_of({0: first})[0].params
+    note = _own_parameters(params)
+    return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
 
 
 def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:
     """Return what is known of an experiment before it has results, given each point's first run."""
-    params = _common(_params(dict(enumerate(firsts))).values())
+    params = _common(each.params for each in settings_of(dict(enumerate(firsts))).values())
     params |= {} if is_sample else _fitted(firsts[0])
-    note = "This experiment has no result yet. Values under `live/` are not validated."
-    return Content(name, "experiment", firsts, params, {}, {}, list, note=note)
+    return Content(name, "experiment", firsts, params, {}, {}, list, note=UNFINISHED)
 
 
 def _fitted(record: RunRecord) -> dict[str, str]:
@@ -232,22 +264,6 @@ def _drawn(record: RunRecord) -> dict[str, str]:
 
 def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
     return dict(set.intersection(*(set(each.items()) for each in mappings)))
-
-
-def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
-    """Return all settings of each point, the user's first, so that any points can be compared."""
-    settings = {
-        index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
-        | dict.fromkeys(run.drawn or (), "drawn")
-        | ({"seed": "given"} if run.seed_is_given else {})
-        for index, run in runs.items()
-    }
-    keys = mlflow_keys(key for each in settings.values() for key in each)
-    return {
-        index: {keys[k]: v if isinstance(v, str) else json.dumps(v) for k, v in ordered}
-        for index, each in settings.items()
-        for ordered in [sorted(each.items(), key=lambda pair: not pair[0].startswith(OWN))]
-    }
 
 
 def _own_parameters(params: Mapping[str, str]) -> str:

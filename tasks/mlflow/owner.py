@@ -18,8 +18,9 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.tasks.mlflow.additions import PARENT
-from quorumlab.tasks.mlflow.client import search_runs, tracking_address
+from quorumlab.tasks.mlflow.additions import NAME, NOTE, PARENT
+from quorumlab.tasks.mlflow.client import search_runs, tracking_address, user_name
+from quorumlab.tasks.mlflow.content import Content
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
@@ -27,8 +28,11 @@ if TYPE_CHECKING:  # importing them takes seconds
 
 EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
+USER = "mlflow.user"
 BEGAN = "mlflow.quorumlab.began"
 """Tells apart the experiments that have had one name."""
+CALLER = "mlflow.quorumlab.caller"
+"""The calling program's run. Each such run gets its own copy of an experiment."""
 FIRST_RELEASE = "quorumlab.state"
 """Only the runs of the first release have this tag. They are laid out differently, and stay."""
 
@@ -42,21 +46,36 @@ class Owner:
     workspace: Path
     is_local: bool = False
     """Whether MLflow's database is the one in this workspace."""
+    callers_run: str = ""
 
     @property
     def mark(self) -> str:
         """The value of the tag `MARK` in its runs."""
         return self._identity.id
 
+    def tags_of(self, content: Content, parent: str | None) -> dict[str, str]:
+        """Return the tags that each of its runs has, live or not. `parent` is the run that it is nested in."""
+        above = parent or self.callers_run
+        return {
+            **self.tags,
+            **({PARENT: above} if above else {}),
+            USER: user_name(),
+            SUBJECT: content.subject,
+            NAME: content.name,
+            NOTE: content.note,
+        }
+
     @property
     def tags(self) -> dict[str, str]:
         """The tags that say whose a run is."""
         began = repr(self.experiment.created_at)
-        return {EXPERIMENT: self.experiment.name, MARK: self.mark, BEGAN: began}
+        tags = {EXPERIMENT: self.experiment.name, MARK: self.mark, BEGAN: began}
+        return tags | {CALLER: self.callers_run} if self.callers_run else tags
 
     def runs(self, client: MlflowClient, group: str) -> list[Run]:
-        """Return its runs in an MLflow experiment."""
-        return self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
+        """Return its runs in an MLflow experiment, without its copies under other runs of the caller."""
+        runs = self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
+        return [run for run in runs if run.data.tags.get(CALLER, "") == self.callers_run]
 
     def select(self, runs: Sequence[Run]) -> list[Run]:
         """Return its own among the runs that have its name, or had it."""
@@ -130,7 +149,9 @@ def owner_of(
         ConfigurationError: the address of the MLflow server is missing.
     """
     own = tracking_address(TrackingConfig(), workspace)
-    return Owner(ledger, experiment, workspace, tracking_address(tracking, workspace) == own)
+    is_local = tracking_address(tracking, workspace) == own
+    callers_run = tracking.caller.run_id if tracking.caller else ""
+    return Owner(ledger, experiment, workspace, is_local, callers_run)
 
 
 def _is_whole(run: Run) -> bool:

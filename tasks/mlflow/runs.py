@@ -1,9 +1,12 @@
-"""Publication of an experiment to MLflow: a run per point, and one for the experiment as a whole.
+"""Publication of an experiment to MLflow: a parent run for the whole, and a child run for each point.
 
 MLflow shows what the ledger says, but it cannot change a parameter or a curve. So a run is tagged with
 the hash of its content. One that is complete and has the same hash stays. All others are written to
 their live run or created anew. They get what users added to the runs they replace, and those are deleted
 last. Publishing again therefore completes whatever a kill has interrupted.
+
+The parent has the experiment's files, which are written while the points are published. So it begins as
+a live run without results, and is completed last.
 """
 
 from __future__ import annotations
@@ -29,16 +32,14 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.records.stored import TABLES
 from quorumlab.tasks.mlflow.additions import (
     NAME,
-    NOTE,
     PARENT,
     additions_to,
     copy_additions,
     record_of,
 )
-from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
-from quorumlab.tasks.mlflow.completion import LiveRuns
-from quorumlab.tasks.mlflow.content import Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow.completion import LiveRuns, live_tags
+from quorumlab.tasks.mlflow.content import UNFINISHED, WHOLE, Content, contents_of
 from quorumlab.tasks.mlflow.creation import (
     LACKS_FILES,
     NewRun,
@@ -48,12 +49,14 @@ from quorumlab.tasks.mlflow.creation import (
 )
 from quorumlab.tasks.mlflow.database import DATABASE, FILES
 from quorumlab.tasks.mlflow.groups import (
+    MAX_COMPARED,
     SUPERSEDED,
-    delete_view,
+    comparison_page,
+    existing_group,
     follow_renames,
-    group_of,
-    save_view,
+    provide_group,
 )
+from quorumlab.tasks.mlflow.old_views import delete_view
 from quorumlab.tasks.mlflow.owner import (
     BEGAN,
     CONTENT,
@@ -86,8 +89,6 @@ class Job:
     workspace: Path
     contents: Sequence[Content]
     """The experiment's own is the last."""
-    columns: list[str]
-    """The metrics of its saved view."""
 
     def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
         """Say now and then how many runs are published."""
@@ -130,13 +131,12 @@ class Target:
 
 def job_of(session: Session, outcome: Outcome, steps_of: StepsOf) -> Job:
     """Return what to publish."""
-    tracking, keys = session.config.tracking, metric_keys(outcome.results)
+    tracking = session.config.tracking
     experiment = find_experiment(session.ledger, outcome.name)
     contents = contents_of(
         outcome, experiment, session.workspace, steps_of, replicates=tracking.replicates
     )
-    columns = [keys[metric] for metric in outcome.results.main_metrics]
-    return Job(outcome.name, tracking, session.workspace.folder, contents, columns)
+    return Job(outcome.name, tracking, session.workspace.folder, contents)
 
 
 def publish_experiment(
@@ -158,32 +158,64 @@ def publish_experiment(
     problems: list[str] = []
     with mlflow_client(tracking, workspace) as client, ExitStack() as stack:
         owner = owner_of(ledger, experiment, tracking, workspace)
-        follow_renames(client, ledger, experiment.name, owner)
-        group = find_group(client, group_of(client, experiment, owner), workspace)
+        group = provide_group(client, tracking, owner)
+        follow_renames(client, ledger, experiment.name, owner, [group])
         stack.enter_context(reminding(Reminder.of(tracking, owner, group)))
         ours = owner.runs(client, group)
         owner.claim(client, ours)
-        if points:
-            save_view(client, group, experiment.name, points, job.columns, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
         target = Target(client, group, experiment, workspace, optional, owner, LiveRuns(ours))
         found = _replaceable(ours)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status in COMPLETE}
+        *nested, whole = contents
         ids: dict[str, str] = {}
-        for content in contents[:-1]:
+        if any(content.digest not in complete for content in nested):
+            parent = _open_parent(target, whole)
+            ids[WHOLE], found = parent.info.run_id, _unique([*found, parent])
+        for n_done, content in enumerate(nested, 1):
             same = complete.get(content.digest)
             ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
-            after_run(len(ids))
-        written = await_files()
-        whole = replace(contents[-1], note=written.note)
-        same = None if written.has_new_files else complete.get(whole.digest)
-        ids[whole.subject] = _provide(target, whole, same, None)
+            after_run(n_done)
+        written, first_parent = await_files(), ids.get(WHOLE)
+        whole = replace(
+            whole, note=_with_link(written.note, group, [ids[p.subject] for p in points])
+        )
+        same = None if written.has_new_files or first_parent else complete.get(whole.digest)
+        ids[WHOLE] = _provide(target, whole, same, None)
+        for point in points:
+            above = first_parent or complete[point.digest].data.tags.get(PARENT)
+            if above != ids[WHOLE]:
+                client.set_tag(ids[point.subject], PARENT, ids[WHOLE])
         settings = {key for content in contents for key in content.params}
         earlier = {r.mlflow_run_id: r.label for r in whole.records if r.mlflow_run_id}
+        found.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
         for old, successor in _successors(found, contents, ids, earlier):
             _retire(target, old, successor, settings)
     of_points = {point.name: ids[point.subject] for point in points}
     return Published(of_points, ids[whole.subject], problems)
+
+
+def _with_link(note: str, group: str, points: Sequence[str]) -> str:
+    """Return a description that begins with a link to the points. Ticking their parent includes it too."""
+    if len(points) < 2:
+        return note
+    which = f"first {MAX_COMPARED}" if len(points) > MAX_COMPARED else len(points)
+    return (
+        f"[Compare the {which} points]({comparison_page(group, points[:MAX_COMPARED])})\n\n{note}"
+    )
+
+
+def _open_parent(target: Target, whole: Content) -> Run:
+    """Return the live run of an experiment. If it has not been watched, create one."""
+    if (run := target.live.find(whole)) is None:
+        tags = live_tags(target.owner, replace(whole, note=UNFINISHED), None, {})
+        run = target.client.create_run(target.group, whole.start_ms, tags, whole.name)
+        target.live.add(run)
+    return run
+
+
+def _unique(runs: Sequence[Run]) -> list[Run]:
+    return list({run.info.run_id: run for run in runs}.values())
 
 
 def _replaceable(runs: Sequence[Run]) -> list[Run]:
@@ -221,13 +253,9 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
     metrics = [*summary, *content.curves()]
     tags = {
         **content.tags,
-        **({PARENT: parent} if parent else {}),
-        **target.owner.tags,
+        **target.owner.tags_of(content, parent),
         CONTENT: content.digest,
-        SUBJECT: content.subject,
         KIND: content.kind,
-        NAME: content.name,
-        NOTE: content.note,
     }
     tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
     new = NewRun(
@@ -335,16 +363,14 @@ def delete_published(
     with mlflow_client(tracking, workspace, MlflowUndeleted) as client:
         owner = owner_of(ledger, experiment, tracking, workspace)
         follow_renames(client, ledger, experiment.name, owner)
-        found = client.get_experiment_by_name(group_of(client, experiment, owner))
-        if found is not None and found.lifecycle_stage == "active":
-            group = found.experiment_id
+        if (group := existing_group(client, tracking, owner)) is not None:
             named = search_runs(client, group, EXPERIMENT, experiment.name)
             ours = owner.select(named)
             owner.claim(client, ours)
             for run in ours:
                 end_run(client, run)
             _delete(client, ours, workspace)
-            delete_view(client, group, experiment.name, owner)
+            delete_view(client, group, owner, is_name_shared=len(ours) < len(named))
             if is_for_good and owner.is_local:
                 _purge(client, group, owner)
             return len(named) - len(ours)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+import statistics
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -17,16 +18,21 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.tasks.mlflow.additions import (
-    NAME,
-    NOTE,
+    PARENT,
     SHOWN_BY,
     additions_to,
-    record_of,
     tags_to_update,
 )
-from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
-from quorumlab.tasks.mlflow.completion import KINDS, MEAN, PLANNED, LiveRuns, counts, is_live
+from quorumlab.tasks.mlflow.completion import (
+    KINDS,
+    MEAN,
+    PLANNED,
+    LiveRuns,
+    counts,
+    is_live,
+    live_tags,
+)
 from quorumlab.tasks.mlflow.content import (
     MAX_POINTS,
     Content,
@@ -35,9 +41,10 @@ from quorumlab.tasks.mlflow.content import (
     with_error,
 )
 from quorumlab.tasks.mlflow.creation import end_run
-from quorumlab.tasks.mlflow.groups import follow_renames, group_of, save_view
-from quorumlab.tasks.mlflow.live.tally import Tally
-from quorumlab.tasks.mlflow.owner import BEGAN, CONTENT, KIND, SUBJECT, Owner, owner_of
+from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
+from quorumlab.tasks.mlflow.live.tally import PointTally, Tally
+from quorumlab.tasks.mlflow.names import RESULT, first_result
+from quorumlab.tasks.mlflow.owner import BEGAN, KIND, Owner, owner_of
 from quorumlab.tasks.mlflow.reminders import Reminder
 
 if TYPE_CHECKING:
@@ -56,7 +63,6 @@ class _Place(NamedTuple):
     group: str
     owner: Owner
     earlier: LiveRuns
-    has_results: bool
 
 
 class Display:
@@ -71,7 +77,6 @@ class Display:
         self._sent: dict[int, Mapping[str, float]] = {}
         self._waiting: dict[int, None] = {}
         """The points in which runs have ended since they were sent, in that order."""
-        self._columns: list[str] = []
         self._explained: set[str] = set()
         """The runs whose description has an error."""
 
@@ -87,14 +92,17 @@ class Display:
             return
         keys = tally.main_keys()
         due = {index: self._values(index, keys) for index in self._next_points()}
-        if (whole := counts(tally.states) | {PLANNED: n_planned}) != self._sent.get(WHOLE):
+        whole = self._result(list(tally.points.values()), keys) | counts(tally.states)
+        whole[PLANNED] = n_planned
+        if whole != self._sent.get(WHOLE):
             due = {WHOLE: whole} | due
         if not due:
             return
         try:
             with mlflow_client(self._tracking, self._workspace, MlflowUnwatched) as client:
                 place = self._place = self._place or self._look(client)
-                self._save_view(client, place, [*whole, *(MEAN + key for key in keys.values())])
+                if WHOLE not in self._runs:  # the points are nested in it
+                    due = {WHOLE: whole} | due
                 for index, values in due.items():
                     self._send(client, place, index, values)
         except ServiceUnavailable:
@@ -104,11 +112,21 @@ class Display:
     def _values(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
         """Return the metrics of a point, or none before a run has ended.
 
-        MLflow's comparison page always opens with the metric that was logged first, so that is a mean.
+        MLflow's comparison opens on the metric that was logged first, also after the final results
+        have come. So that is the one which will hold the final mean.
         """
         point = self._tally.points[index]
+        if not any(point.states[each] for each in ENDED):
+            return {}
         means = {MEAN + key: point.means.get(name, math.nan) for name, key in keys.items()}
-        return means | counts(point.states) if any(point.states[each] for each in ENDED) else {}
+        return self._result([point], keys) | means | counts(point.states)
+
+    def _result(self, points: Sequence[PointTally], keys: Mapping[str, str]) -> dict[str, float]:
+        """Return the mean of the first result over some points, as soon as its name is known."""
+        if (name := first_result(keys, points[0].first)) is None:
+            return {}
+        means = [point.means[name] for point in points if name in point.means]
+        return {RESULT + keys[name]: statistics.mean(means) if means else math.nan}
 
     def _next_points(self) -> list[int]:
         """Return the points with a new error or new results first, and then those that MLflow lacks."""
@@ -128,21 +146,14 @@ class Display:
         ledger, workspace = self._tally.ledger, self._workspace
         experiment = find_experiment(ledger, self._tally.name)
         owner = owner_of(ledger, experiment, self._tracking, workspace)
-        follow_renames(client, ledger, experiment.name, owner)
-        group = find_group(client, group_of(client, experiment, owner), workspace)
+        group = provide_group(client, self._tracking, owner)
+        follow_renames(client, ledger, experiment.name, owner, [group])
         Reminder.of(self._tracking, owner, group).write(self._reminder)
         runs = owner.runs(client, group)
         live = {run.info.run_id for run in runs if is_live(run)}
         self._runs = {index: run for index, run in self._runs.items() if run.run_id in live}
         self._sent = {index: values for index, values in self._sent.items() if index in self._runs}
-        return _Place(group, owner, LiveRuns(runs), has_results=len(live) < len(runs))
-
-    def _save_view(self, client: MlflowClient, place: _Place, columns: list[str]) -> None:
-        """Save a view with the live metrics, unless it would replace that of earlier results."""
-        if self._tally.has_means and not place.has_results and columns != self._columns:
-            points = list(map(self._outline, islice(self._tally.points, MAX_POINTS)))
-            save_view(client, place.group, self._tally.name, points, columns, place.owner)
-            self._columns = columns
+        return _Place(group, owner, LiveRuns(runs))
 
     def _outline(self, index: int) -> Content:
         tally = self._tally
@@ -188,6 +199,8 @@ class Display:
         """Continue the live run that an earlier command has left, or create one."""
         if (run := place.earlier.find(content)) is not None:
             client.set_tag(run.info.run_id, SHOWN_BY, self._reminder.name)
+            if content.parent:
+                client.set_tag(run.info.run_id, PARENT, self._runs[WHOLE].run_id)
             client.update_run(run.info.run_id, "RUNNING")
             return run.info
         return client.create_run(
@@ -195,16 +208,8 @@ class Display:
         ).info
 
     def _tags(self, place: _Place, content: Content) -> dict[str, str]:
-        tags = {
-            **place.owner.tags,
-            SHOWN_BY: self._reminder.name,
-            CONTENT: "live",
-            SUBJECT: content.subject,
-            KIND: KINDS[content.kind],
-            NAME: content.name,
-            NOTE: content.note,
-        }
-        return tags | record_of(tags, content.params, (), {})
+        parent = self._runs[WHOLE].run_id if content.parent else None
+        return live_tags(place.owner, content, parent, {SHOWN_BY: self._reminder.name})
 
 
 def end_runs(ledger: Ledger, file: Path) -> None:
@@ -220,9 +225,11 @@ def end_runs(ledger: Ledger, file: Path) -> None:
         tracking = reminder.same_tracking(workspace)
         with mlflow_client(tracking, workspace, MlflowUnwatched) as client:
             are_needed = _awaits_publication(ledger, reminder.tags[BEGAN])
-            for run in search_runs(client, reminder.group, BEGAN, reminder.tags[BEGAN]):
+            runs = search_runs(client, reminder.group, BEGAN, reminder.tags[BEGAN])
+            # A parent comes last, since it stays while it has children.
+            for run in sorted(runs, key=lambda run: run.data.tags.get(KIND) == KINDS["experiment"]):
                 # No publication is going on while we have the client, but a live run may be resumed.
-                is_resumed = is_live(run) and run.data.tags.get(SHOWN_BY) != file.name
+                is_resumed = is_live(run) and run.data.tags.get(SHOWN_BY, file.name) != file.name
                 if is_resumed or run.data.tags.get(MARK) != reminder.tags[MARK]:
                     continue
                 end_run(client, run)

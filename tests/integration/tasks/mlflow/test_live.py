@@ -108,6 +108,8 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     lost = ["no update"]
     seen = watch(SWEEP[0], "experiment.seeds=[10,13,40]", then=add).seen
     assert seen[0]["size-2"].data.params["parameters.size"] == "2"
+    results = {name: each.data.metrics.pop("Result/y") for name, each in seen[-1].items()}
+    assert results == {"size-1": 21, "size-2": 50, "mine": 35.5}
     assert {name: each.data.metrics for name, each in seen[-1].items()} == {
         "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3, "live/mean/y": 21},
         "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3, "live/mean/y": 50},
@@ -116,7 +118,11 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     client, final = client_of(folder), by_name(folder)
     assert lost == lost_in_mlflow(client, "watched to its end") == []
     assert ids(final) == ids(seen[0])
-    assert next(iter(final["size-1"].data.metrics)) == "live/mean/y"
+    assert {next(iter(each.data.metrics.items())) for each in final.values()} == {
+        ("Result/y", mean) for mean in results.values()
+    }
+    for runs in (seen[0], final):
+        assert runs["size-2"].data.tags["mlflow.parentRunId"] == runs["mine"].info.run_id
     assert by_name(folder, "FAILED").keys() == {"size-2", "mine"}
     assert [y.value for y in client.get_metric_history(final["size-1"].info.run_id, "y")] == [21]
     run(folder, ProgressListener(), SWEEP[0], "experiment.seeds=[10,13,40,1]")

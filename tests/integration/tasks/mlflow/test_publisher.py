@@ -47,7 +47,7 @@ def test_publication_equals_that_of_the_driver_with_three_writes_for_a_point(fol
     shutil.rmtree(folder / "experiments")
     calls.clear()
     run(folder, SWEEP[0])
-    assert calls == dict.fromkeys(["create_run", "log_batch", "set_terminated"], 4 + 1)
+    assert calls == {"create_run": 4 + 1, "log_batch": 4 + 2, "set_terminated": 4 + 1}
     assert content(folder) == by_child
 
 

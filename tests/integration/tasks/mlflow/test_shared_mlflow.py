@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import tarfile
 from collections.abc import Iterator
@@ -17,7 +16,6 @@ from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.models.network import identity
 from quorumlab.tasks.history.nights import Night, publish_night
-from quorumlab.tasks.mlflow.groups import VIEW
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 from tests.integration.tasks.mlflow.test_tracking import KilledError
 from tests.support.commands.inline import call, own_environment, run_inline
@@ -62,15 +60,6 @@ class Server:
         found = self.client.search_runs([group.experiment_id]) if group else []
         return {run.info.run_id: run.data.tags for run in found}
 
-    def views(self) -> dict[str, set[str]]:
-        """Return the runs that each saved view lists."""
-        group, listed = self.client.get_experiment_by_name(self.title), {}
-        for key in (key for key in group.tags if key.startswith(VIEW)):
-            wanted = json.loads(json.loads(group.tags[key])["state"])["searchFilter"]
-            found = self.client.search_runs([group.experiment_id], wanted)
-            listed[key.removeprefix(VIEW)] = {run.info.run_id for run in found}
-        return listed
-
     def unmark(self, runs: set[str]) -> None:
         """Make runs look as quorumlab 0.2.0 wrote them."""
         for run, tags in self.runs().items():
@@ -111,11 +100,10 @@ def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, m
     assert server.runs().keys() == theirs | mine
     assert sum("regression" in tags for tags in server.runs().values()) == 1
     monkeypatch.setenv("MLFLOW_TRACKING_URI", server.client.tracking_uri)
-    view = mlflow_links("baseline", ours)[ALL_POINTS].rpartition("=")[2]
-    points = {run for run, tags in server.runs().items() if tags["quorumlab.kind"] == "point"}
-    assert server.views() == {"baseline": theirs & points, view: mine & points}
+    linked = mlflow_links("baseline", ours)[ALL_POINTS].rpartition("/")[2].partition("?")[0]
+    assert (linked in mine, server.runs()[linked]["quorumlab.kind"]) == (True, "experiment")
     assert "another workspace's: 2" in clean(ours)
-    assert (server.runs(), server.views()) == (before, {"baseline": theirs & points})
+    assert server.runs() == before
 
 
 def test_copy_of_a_workspace_leaves_the_runs_of_its_original(store, folder):

@@ -26,7 +26,6 @@ from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.tasks.mlflow.client import mlflow_client
-from quorumlab.tasks.mlflow.groups import VIEW
 from tests.support.commands.inline import call
 from tests.support.ledger.ledger_tools import rechain
 from tests.support.network.choices import write_table
@@ -314,8 +313,6 @@ def test_deleted_experiment_is_deleted_in_mlflow_and_others_stay(folder: Path) -
     run(folder, "experiment.name=other")
     delete_named(folder, "mine", Console(quiet=True))
     assert {each.data.tags["quorumlab.experiment"] for each in published(folder)} == {"other"}
-    tags = client_of(folder).get_experiment_by_name("experiment").tags
-    assert [tag for tag in tags if tag.startswith(VIEW)] == [f"{VIEW}other"]
 
 
 def test_nothing_is_published_unless_asked_for(tmp_path: Path) -> None:

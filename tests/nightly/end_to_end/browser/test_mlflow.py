@@ -1,8 +1,7 @@
-"""MLflow lists the points of an experiment with their means, and two of them are compared by ticking them."""
+"""From MLflow's first page, a few clicks compare the points of a user's Mesa model."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 
 import pytest
@@ -11,58 +10,85 @@ from playwright.sync_api import Page, expect
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from tests.support.commands.program import Program
 
+MODEL = """
+import mesa
+
+class Town(mesa.Model):
+    def __init__(self, traders=50, spending=0.5, seed=None):
+        super().__init__(seed=seed)
+        self.spending = spending
+        for trader in mesa.Agent.create_agents(self, traders):
+            trader.cash = {cash}
+        self.datacollector = mesa.DataCollector(
+            {{"poor": lambda town: sum(trader.cash == 0 for trader in town.agents)}}
+        )
+
+    def step(self):
+        for trader in self.agents:
+            if trader.cash and self.random.random() < self.spending:
+                trader.cash -= 1
+                self.random.choice(list(self.agents)).cash += 1
+        self.datacollector.collect(self)
+"""
 SWEEP = (
     "-m",
-    "experiment.name=poisoners",
-    "experiment.replicates=3",
-    "simulation.nodes=20",
-    "simulation.steps=40",
-    "adversary=poisoner",
-    "adversary.share=0.1,0.2",
-    "executor=inline",
+    "--model",
+    "town.py:Town",
+    "parameters.spending=0.1,0.3,0.9",
+    "parameters.traders=40,80",
 )
 
 
 @pytest.mark.timeout(900)
-def test_points_are_listed_with_their_means_and_compared(
+def test_points_of_one_sweep_and_of_two_are_compared(
     services: Program, page: Page, picture: Callable[[str], None]
 ) -> None:
-    done = services.run("run", *SWEEP)
-    assert done.returncode == 0, done.stderr
-    links = mlflow_links("poisoners", services.workspace)
+    for name, cash in (("five-coins", 5), ("three-coins", 3)):
+        (services.folder / "town.py").write_text(MODEL.format(cash=cash))
+        done = services.run("run", *SWEEP, f"experiment.name={name}")
+        assert done.returncode == 0, done.stderr
+    links = mlflow_links("three-coins", services.workspace)
+    address = links[ALL_POINTS].partition("/#")[0]
     with pytest.MonkeyPatch.context() as patch:  # a password must not reach the links
-        address = links[ALL_POINTS].partition("/#")[0]
         patch.setenv("MLFLOW_TRACKING_URI", address.replace("//", "//me:secret@"))
-        assert mlflow_links("poisoners", services.workspace) == links
+        assert mlflow_links("three-coins", services.workspace) == links
     assert links[ALL_POINTS] in done.stdout
-    tour = page.get_by_role("button", name="Got it")
-    page.add_locator_handler(tour, lambda button: button.click())
-    page.goto(links[ALL_POINTS].partition("/runs?")[0])
+    page.add_locator_handler(
+        page.get_by_role("button", name="Got it"), lambda button: button.click()
+    )
+    page.goto(address)
+    page.get_by_role("button", name="Close", exact=True).first.click()  # MLflow's assistant
+
+    page.get_by_text("Model training").first.click()
+    page.get_by_text("Town", exact=True).first.click()
+    page.get_by_role("link", name="three-coins", exact=True).click()
     with page.expect_popup() as opened:
-        page.get_by_role("link", name="poisoners", exact=True).click()
-    expect_means(opened.value)
-    page.goto(links[ALL_POINTS])
-    expect_means(page)
-    for label in ("share-0.1", "share-0.2"):
-        row = page.get_by_role("row").filter(has=page.get_by_role("link", name=label, exact=True))
-        row.get_by_role("checkbox").first.click()
-    picture("mlflow_runs")
-    page.get_by_role("button", name="Compare", exact=True).first.click()
-    expect_comparison(page)
+        page.get_by_role("link", name="Compare the 6 points").click()
+    expect_comparison(opened.value, 6)
     page.goto(links["Points side by side in MLflow"])
-    expect_comparison(page)
+    expect_comparison(page, 6)
     picture("mlflow_compare")
 
+    page.goto(f"{address}/#/experiments")
+    page.get_by_text("Town", exact=True).first.click()
+    for name in ("three-coins", "five-coins"):
+        row = page.get_by_role("row").filter(has=page.get_by_role("link", name=name, exact=True))
+        row.get_by_role("button").last.click()
+        expect(page.get_by_role("link", name="spending-0.1_traders-40").last).to_be_visible()
+        row.get_by_role("checkbox").first.click()
+        if name == "three-coins":
+            picture("mlflow_runs")
+    page.get_by_role("button", name="Compare", exact=True).first.click()
+    expect_comparison(page, 14, "started")
 
-def expect_means(page: Page) -> None:
-    """Check that MLflow's list of runs has a mean of each point."""
-    expect(page.get_by_role("columnheader", name="f1", exact=True).first).to_be_visible()
-    means = page.locator("[role=gridcell][col-id='metrics.`f1`']")
-    expect(means.filter(has_text=re.compile(r"^0\.\d+"))).to_have_count(2)
 
-
-def expect_comparison(page: Page) -> None:
-    """Check that MLflow compares two points, and plots the main metric over what differs."""
-    expect(page.get_by_role("heading", name="Comparing 2 Runs")).to_be_visible()
-    for name in ("adversary.share", "f1"):
-        expect(page.locator("svg").get_by_text(name, exact=True).first).to_be_visible()
+def expect_comparison(page: Page, n_runs: int, *more: str) -> None:
+    """Check that both plots open on a swept parameter and the result."""
+    expect(page.get_by_role("heading", name=f"Comparing {n_runs} Runs")).to_be_visible()
+    for tab, names in (
+        ("Scatter Plot", ()),
+        ("Parallel Coordinates Plot", ("parameters.traders", *more)),
+    ):
+        page.get_by_role("tab", name=tab).click()
+        for name in ("parameters.spending", "Result/poor", *names):
+            expect(page.locator("svg:visible").get_by_text(name, exact=True).first).to_be_visible()

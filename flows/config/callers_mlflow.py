@@ -1,0 +1,86 @@
+"""Find the MLflow store, experiment and run that the calling program has chosen.
+
+    mlflow.set_tracking_uri("sqlite:///ours.db")
+    mlflow.set_experiment("queues")
+    with mlflow.start_run(run_name="weekly"):
+        quorumlab.run("tracking=mlflow_caller", ...)
+
+They are looked up once, while the configuration is composed, and stored with it. Only the caller's own
+thread has its active run, but another process publishes, and so does a later `resume` or `publish`.
+
+MLflow keeps the store and the experiment in its environment variables, also when they are set in Python.
+So a command that has never imported MLflow need not do it here, which would take seconds.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorumlab.flows.config.sweeps import key_of
+from quorumlab.flows.services.processes import MLFLOW, address_of
+from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
+from quorumlab.sim_core.config.experiment import WITH_PASSWORD, CallersPlace
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.mlflow.client import load_mlflow, tracking_address
+
+SQLITE = "sqlite:///"
+PASSED_OVER = (
+    "The results go to the workspace's own MLflow, and not to {store}, which you have chosen for MLflow. "
+    "To publish there, pass tracking=mlflow_caller. To keep it as it is, pass tracking=mlflow_local."
+)
+
+
+def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:
+    """Return a configuration that has the caller's choices, or a warning if its default passes over them."""
+    tracking = config.tracking
+    changes: dict[str, object] = {}
+    if tracking.kind == "mlflow_caller":
+        store = tracking.uri or _chosen_store() or _default_store()
+        # A password stays in the variable, where `tracking_address` finds it.
+        changes = {"uri": None if WITH_PASSWORD.search(store) else store, "caller": _chosen_place()}
+    elif tracking.kind == "mlflow_local" and "tracking" not in map(key_of, overrides):
+        chosen = _chosen_store()
+        if chosen and not _is_the_workspaces(chosen, config.workspace):
+            changes = {"warning": PASSED_OVER.format(store=without_logins(chosen))}
+    return config.model_copy(update={"tracking": tracking.model_copy(update=changes)})
+
+
+def _chosen_store() -> str | None:
+    """Return the address of the caller's store, if it has named one or has begun to use the default."""
+    mlflow = sys.modules.get("mlflow")
+    if mlflow is not None and (mlflow.is_tracking_uri_set() or _chosen_place() != CallersPlace()):
+        return _absolute(mlflow.get_tracking_uri())
+    named = os.environ.get("MLFLOW_TRACKING_URI")
+    return _absolute(named) if named else None
+
+
+def _default_store() -> str:
+    load_mlflow()
+    return _absolute(sys.modules["mlflow"].get_tracking_uri())
+
+
+def _chosen_place() -> CallersPlace:
+    mlflow = sys.modules.get("mlflow")
+    active = mlflow.active_run() if mlflow is not None else None
+    return CallersPlace(
+        run_id=active.info.run_id if active else os.environ.get("MLFLOW_RUN_ID", ""),
+        experiment_id=os.environ.get("MLFLOW_EXPERIMENT_ID", ""),
+        experiment_name=os.environ.get("MLFLOW_EXPERIMENT_NAME", ""),
+    )
+
+
+def _absolute(address: str) -> str:
+    """Return an address that means the same store in any working folder."""
+    if address.startswith(SQLITE):
+        return SQLITE + str(Path(address.removeprefix(SQLITE)).absolute())
+    is_folder = ":" not in address and address != "databricks"
+    return str(Path(address).absolute()) if is_folder else address
+
+
+def _is_the_workspaces(address: str, workspace: Path) -> bool:
+    folder = workspace.expanduser().absolute()
+    own = tracking_address(TrackingConfig(), folder), address_of(folder, MLFLOW)
+    return address.replace("//localhost:", "//127.0.0.1:").rstrip("/") in own

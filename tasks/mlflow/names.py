@@ -1,0 +1,71 @@
+"""The names of parameters and metrics, which decide what MLflow's page *Compare* opens on.
+
+- Its scatter plot takes the first parameter and the first metric in the order of the alphabet.
+- Its parallel coordinates take the parameters that differ, and the first metric that all runs have.
+
+So a point's parameters are only the settings that a user has chosen. Hashes and quorumlab's own
+bookkeeping, such as `code` and `model`, would come before `parameters.speed`, and become tags.
+
+Metrics cannot be left out in this way, because scripts search for `cpu_seconds` and `live/finished`.
+So the model's first result is logged once more, as `Result/wait`, which sorts before those. The
+experiment's own run has it too, since MLflow compares a parent along with its children.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.escaping import mlflow_keys
+
+OWN = "parameters."
+RESULT = "Result/"
+HASH = re.compile(r"[0-9a-f]{32,}")
+BOOKKEEPING = re.compile(r"model|seeding|corrections|indirect_libraries|classes\..*")
+"""What quorumlab notes by itself about a user's model."""
+UNSET = ("null", "", "[]", "{}")
+
+
+class Settings(NamedTuple):
+    """The settings of a point, as MLflow gets them."""
+
+    params: dict[str, str]
+    tags: dict[str, str]
+
+
+def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
+    """Return the settings of each point, given one of its runs. The model's parameters come first."""
+    values = {
+        index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        | dict.fromkeys(run.drawn or (), "drawn")
+        | ({"seed": "given"} if run.seed_is_given else {})
+        for index, run in runs.items()
+    }
+    keys = mlflow_keys(key for each in values.values() for key in each)
+    return {index: _sorted_out(each, keys, runs[index].point) for index, each in values.items()}
+
+
+def _sorted_out(
+    values: Mapping[str, Any], keys: Mapping[str, str], swept: Collection[str]
+) -> Settings:
+    found = Settings({}, {})
+    for name, value in sorted(values.items(), key=lambda pair: not pair[0].startswith(OWN)):
+        text = value if isinstance(value, str) else json.dumps(value)
+        is_bookkeeping = "program" in values and BOOKKEEPING.fullmatch(name)
+        if name.startswith(OWN):  # there, None is a value, and a hash may be one
+            found.params[keys[name]] = text
+        elif HASH.fullmatch(text) or is_bookkeeping:
+            found.tags[f"quorumlab.{keys[name]}"] = text
+        elif text not in UNSET or name in swept:
+            found.params[keys[name]] = text
+    return found
+
+
+def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
+    """Return the first of a model's main metrics that does not repeat a parameter of a run."""
+    given = run.config.get("parameters", {})
+    return min(metrics, key=lambda name: name in given, default=None)

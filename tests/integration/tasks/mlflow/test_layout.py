@@ -1,0 +1,145 @@
+"""A sweep is laid out as MLflow's users expect, in the workspace's store or in the caller's."""
+
+import getpass
+import json
+import re
+import shutil
+from pathlib import Path
+
+import mlflow
+import pytest
+from mlflow import MlflowClient
+from mlflow.tracking import fluent
+
+import quorumlab
+from tests.integration.tasks.mlflow.test_tracking import client_of
+from tests.support.commands.inline import call, own_environment
+
+MODEL = "def shop(speed=1, limit=5, seed=0): return {'speed': speed, 'wait': 10 / speed + seed % 2}"
+QUICK = ("executor=inline", "output.plots=false", "validation=off", "check_seed=false")
+PARENT = "mlflow.parentRunId"
+
+
+def sweep(folder, *overrides, seeds=(1, 2), **options):
+    Path("model.py").write_text(MODEL)
+    parameters = {"speed": [1, 2], "seed": list(seeds)} | options.pop("parameters", {})
+    return quorumlab.run(
+        *QUICK,
+        *overrides,
+        model="model.py:shop",
+        parameters=parameters,
+        workspace=folder,
+        **options,
+    )
+
+
+def runs_in(client, name):
+    return client.search_runs([client.get_experiment_by_name(name).experiment_id])
+
+
+def tree_of(runs):
+    """Return the names of the runs, each with that of its parent."""
+    names = {run.info.run_id: run.info.run_name for run in runs}
+    return sorted((run.info.run_name, names.get(run.data.tags.get(PARENT), "")) for run in runs)
+
+
+@pytest.fixture
+def store(folder, database, monkeypatch):
+    """Return a client of a store that the program has chosen, as for its own runs."""
+    monkeypatch.setattr(fluent, "_active_experiment_id", None)
+    monkeypatch.setattr("mlflow.tracking._tracking_service.utils._tracking_uri", None)
+    monkeypatch.setattr("quorumlab.flows.commands.run._said", {""})
+    shutil.copy(database, "ours.db")
+    with own_environment():
+        mlflow.set_tracking_uri("sqlite:///ours.db")
+        yield MlflowClient(f"sqlite:///{Path.cwd() / 'ours.db'}")
+
+
+def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_result(folder):
+    done = sweep(folder, parameters={"limit": [None, 3]})
+    *points, whole = sorted(
+        runs_in(client_of(folder), "model"), key=lambda r: PARENT not in r.data.tags
+    )
+    assert re.fullmatch(
+        rf"\w+ \d\d \d\d:\d\d (limit, speed|speed, limit) \({done.name}\)", whole.info.run_name
+    )
+    assert [point.data.tags[PARENT] for point in points] == [whole.info.run_id] * 4
+    assert {run.info.user_id for run in (whole, *points)} == {getpass.getuser()}
+    assert {point.data.params["parameters.limit"] for point in points} == {"null", "3"}
+    for run in (whole, *points):
+        others = {k: v for k, v in run.data.params.items() if k != "parameters.limit"}
+        assert not any(re.fullmatch(r"null|\[\]|[0-9a-f]{64}", value) for value in others.values())
+        assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Result/wait"
+        assert len(run.data.tags["quorumlab.code"]) == 64
+        assert run.info.run_id in whole.data.tags["mlflow.note.content"] or run is whole
+    assert {min(point.data.params) for point in points} == {"parameters.limit"}
+    assert {point.data.metrics["Result/wait"] for point in points} == {10.5, 5.5}
+    assert whole.data.metrics["Result/wait"] == 8
+
+
+def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):
+    monkeypatch.setattr(
+        "quorumlab.tasks.write_results._pictures", lambda *_: {}
+    )  # they take seconds
+    wanted = [("e", ""), ("speed-1", "e"), ("speed-2", "e")]
+    sweep(folder, name="e")
+    client = client_of(folder)
+    (whole,) = (run for run in runs_in(client, "model") if PARENT not in run.data.tags)
+    client.delete_run(whole.info.run_id)
+    assert call("publish", "e", "--workspace", str(folder)).code == 0
+    assert tree_of(runs_in(client, "model")) == wanted
+    sweep(folder, name="e", parameters={"speed": [1, 2, 4]})
+    assert tree_of(runs_in(client, "model")) == [*wanted, ("speed-4", "e")]
+
+
+def test_a_key_names_the_experiment_and_an_old_view_goes_with_its_runs(folder):
+    sweep(folder, "experiment.title=queues", name="e")
+    client = client_of(folder)
+    run = runs_in(client, "queues")[0]
+    wanted = f"tags.`quorumlab.experiment` = 'e' AND tags.`quorumlab.workspace` = '{run.data.tags['quorumlab.workspace']}'"
+    for name, search in (("e", wanted), ("mine", "")):
+        view = {"name": name, "state": json.dumps({"searchFilter": search})}
+        client.set_experiment_tag(
+            run.info.experiment_id, f"mlflow.sharedViewState.{name}", json.dumps(view)
+        )
+    assert call("clean", "e", "--yes", "--workspace", str(folder)).code == 0
+    tags = client.get_experiment_by_name("queues").tags
+    assert [key for key in tags if "View" in key] == ["mlflow.sharedViewState.mine"]
+
+
+def test_each_run_of_the_caller_gets_the_sweep(folder, store):
+    mlflow.set_experiment("queues")
+    for week in ("first", "second"):
+        with mlflow.start_run(run_name=week):
+            assert sweep(folder, "tracking=mlflow_caller", name="e").warnings == []
+            mlflow.log_metric("own", 1)
+    tree = [("e", "first"), ("e", "second"), ("first", ""), ("second", "")]
+    tree += [("speed-1", "e")] * 2 + [("speed-2", "e")] * 2
+    assert tree_of(runs_in(store, "queues")) == tree
+    assert not (folder / "mlflow.db").exists() or not client_of(folder).get_experiment_by_name(
+        "shop"
+    )
+    mlflow.set_tracking_uri(None)  # a later command knows the place without the program
+    assert call("resume", "e", "experiment.seeds=[1,2,3]", "--workspace", str(folder)).code == 0
+    assert tree_of(runs_in(store, "queues")) == tree
+    assert call("clean", "e", "--yes", "--workspace", str(folder)).code == 0
+    assert tree_of(runs_in(store, "queues")) == [("first", ""), ("second", "")]
+
+
+def test_variables_choose_the_store_and_the_experiment(folder, store, monkeypatch):
+    monkeypatch.setenv("MLFLOW_EXPERIMENT_NAME", "from a variable")
+    sweep(folder, "tracking=mlflow_caller", name="e")
+    assert tree_of(runs_in(store, "from a variable")) == [
+        ("e", ""),
+        ("speed-1", "e"),
+        ("speed-2", "e"),
+    ]
+
+
+def test_the_default_says_once_that_it_passes_over_a_store(folder, store, capsys):
+    for _ in range(2):
+        (warning,) = sweep(folder).warnings
+    assert "ours.db" in warning
+    assert capsys.readouterr().out.count("tracking=mlflow_caller") == 1
+    assert store.get_experiment_by_name("model") is None
+    assert sweep(folder, re.findall(r"tracking=\w+", warning)[-1]).warnings == []
