@@ -1,43 +1,39 @@
 """Shared code for deployed flows, which a form or a schedule starts.
 
-The worker's environment sets the workspace (`QUORUMLAB_WORKSPACE`) and default overrides
-(`QUORUMLAB_OVERRIDES`).
+Each is one flow run: the stages of its experiment are its own tasks. The worker's environment sets the
+workspace (`QUORUMLAB_WORKSPACE`) and default overrides (`QUORUMLAB_OVERRIDES`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from io import StringIO
 
-import httpx
 from prefect import get_run_logger
-from prefect.artifacts import create_markdown_artifact
 from prefect.runtime import flow_run
 from rich.console import Console
 
 from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
-from quorumlab.flows.flow_run import call_flow
-from quorumlab.flows.services.heartbeats import heartbeats
-from quorumlab.flows.services.mlflow_pages import live_link, mlflow_links
+from quorumlab.flows.flow_run import attending, run_in_flow
+from quorumlab.flows.run_names import free_name, given_name
+from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import named_apart, with_name
-from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.prefect.artifacts import inline_figure, show_outcome
-from quorumlab.tasks.report.markdown import findings_in_markdown
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
+from quorumlab.tasks.prefect.flow_run_states import experiment_of_earlier_try, mark_flow_run
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
-
-MAX_VERDICTS = 20
 
 
 def tell_flow(text: str) -> None:
@@ -45,16 +41,27 @@ def tell_flow(text: str) -> None:
     get_run_logger().info("%s", text)
 
 
-@heartbeats()
+@contextmanager
+def deployed() -> Iterator[None]:
+    """Do what every deployed flow does around its work: label the flow run, and attend to it.
+
+    A workspace that does not exist yet has no identity. It is made by the first experiment.
+    """
+    if (folder := workspace_folder()).is_dir():
+        mark_flow_run(folder)
+    with attending():
+        yield
+
+
 @waiting_for_other_hosts(tell_flow)
 def run_from_form(overrides: list[str]) -> str:
-    """Run an experiment as a subflow, show its results on this flow run, and return its name.
+    """Run an experiment as the work of the current flow run, and return its name.
 
     Raises:
         UserError: the configuration cannot be used, or exceeds the limits.
         RunFailed: a run failed.
     """
-    return run_composed(*compose_for_worker(overrides))
+    return run_composed(*compose_for_worker(overrides), run_name=given_name())
 
 
 def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
@@ -70,27 +77,42 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
     return config.model_copy(update={"executor": preferring_ray(config.executor)}), points
 
 
-def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
+def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | None = None) -> str:
     """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
+    with named_after(run_name, config) as named:
+        return _run(named, points)
+
+
+@contextmanager
+def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[ExperimentConfig]:
+    """Yield a configuration whose experiment is named after its flow run, unless it has a name."""
+    if run_name is None or config.experiment.name is not None:
+        yield config
+    elif (earlier := experiment_of_earlier_try()) is not None:
+        # After an edit of the model, the results of the earlier try are kept under another name.
+        section = config.experiment.model_copy(update={"name": earlier, "keep_old": True})
+        yield config.model_copy(update={"experiment": section})
+    else:
+        with free_name(config.workspace, run_name) as name:
+            if name != run_name:
+                tell_flow(f"There is an experiment {run_name} already, so this one is {name}")
+            yield with_name(config, name)
+
+
+def _run(config: ExperimentConfig, points: list[Point]) -> str:
     with accepting_snapshot():
         config = named_apart(config, points)
         plan, _ = check_before_start(config, points)
-    get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
-    listener = _FormListener()
-    token = LISTENER.set(listener)
+    tell_flow(f"Experiment {plan.name}: {len(plan.labels)} points, {len(plan.runs)} runs")
+    token = LISTENER.set(_FormListener())
     try:
         if config.executor.kind == "slurm":
             with run_in_job(config, points, plan) as named:
-                call_flow(named, points, execute=False)
+                run_in_flow(named, points, execute=False, name=named.experiment.name)
         else:
-            call_flow(config, points)
+            run_in_flow(config, points, execute=True, name=plan.name)
     finally:
         LISTENER.reset(token)
-        if listener.outcome is not None:
-            links: dict[str, str] = {}
-            with suppress(ServiceUnavailable):
-                links = mlflow_links(plan.name, config.workspace)
-            _show_results(listener.outcome, links)
     return plan.name
 
 
@@ -99,25 +121,15 @@ def run_in_job(
     config: ExperimentConfig, points: list[Point], plan: Plan
 ) -> Iterator[ExperimentConfig]:
     """Let SLURM run an experiment while this flow waits. Yield the configuration for its report."""
+    mark_flow_run(open_workspace(config.workspace).folder, plan.name)
     with accepting_snapshot():
         job = submit(config, points, plan)
     with results_of(job, tell_flow):
         yield with_name(config, job.name)
 
 
-class OutcomeListener(ProgressListener):
-    """Keeps the outcome of an experiment."""
-
-    outcome: Outcome | None = None
-
-    def finished(self, outcome: Outcome, session: Session) -> None:
-        """Store the outcome."""
-        del session
-        self.outcome = outcome
-
-
-class _FormListener(OutcomeListener):
-    """Also tells the flow run of the form, whose page the user sees first."""
+class _FormListener(ProgressListener):
+    """Logs what a command would show only in its terminal."""
 
     def __init__(self) -> None:
         self._log, self._name = get_run_logger(), flow_run.name
@@ -127,35 +139,13 @@ class _FormListener(OutcomeListener):
         if link := live_link(session):
             self._log.info("MLflow: %s", link)
 
-    def failed(self, text: str) -> None:
-        self._log.error("%s", text)
-
     def changed(self, found: Findings, session: Session) -> None:
         del session
         self._log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
 
 
-def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
-    """Show results, verdicts and links on the page of the flow run that the form has started."""
-    counts = outcome.counts
-    lines = [
-        f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
-    ]
-    if outcome.effort.executor:
-        lines.append(f"Simulated by {outcome.effort.executor}")
-    lines.append(findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome)))
-    lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
-    lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
-    try:
-        show_outcome(outcome, get_run_logger())
-        create_markdown_artifact("\n\n".join([f"# {outcome.name}", *lines]), key="summary")
-    except httpx.HTTPError as error:
-        get_run_logger().warning("%s", str(PrefectUnseen(what="tables", reason=error)))
-
-
-@heartbeats()
 def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
-    """Run a command and show its output in the log and as an artifact.
+    """Run a command and show its output in the log, as the answer, and under the key `name`.
 
     Raises:
         RunFailed: the work returns False.
@@ -168,6 +158,7 @@ def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
     finally:
         text = output.getvalue().rstrip()
         get_run_logger().info("%s", text)
-        create_markdown_artifact(f"```text\n{text}\n```", key=name, description=name)
+        keep_for_programs(name, f"```text\n{text}\n```", name)
+        show_above_answer(f"```text\n{text}\n```", name)
     if succeeded is False:
         raise RunFailed(f"{name} found a problem. See the artifact of this flow run")

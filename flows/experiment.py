@@ -119,9 +119,9 @@ def _report(
     if publisher := live.publisher if live else None:
         publish_ahead(session, compared, publisher)
     files = stages.run(write_results, session, compared, validation)
-    stages.show_results(compared)
     again = effort is None or bool(live and live.has_runs)
     outcome = stages.run(publish, session, compared, files, again=again, publisher=publisher)
+    stages.show_results(outcome)
     _announce(session, outcome)
     return outcome
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from functools import partial
+from pathlib import Path
 from typing import Any, cast
 
 import httpx
 from prefect import flow, get_run_logger
+from prefect.runtime import flow_run
 from prefect.settings import (
     PREFECT_FLOWS_HEARTBEAT_FREQUENCY,
     get_current_settings,
@@ -22,6 +23,7 @@ from prefect.utilities.annotations import opaque
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.heartbeats import heartbeats
+from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
@@ -41,6 +43,7 @@ from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect import stages as prefect_tasks
+from quorumlab.tasks.prefect.answer_artifact import clear_page
 from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_outcome
 from quorumlab.tasks.prefect.flow_run_states import FLOW, mark_flow_run
 from quorumlab.tasks.prefect.stages import BothLogs
@@ -53,7 +56,10 @@ MAX_RECORD_BYTES = 400_000
 class PrefectOrchestrator(Orchestrator):
     """Runs stages and batches as tasks of the current flow run."""
 
-    _progress: ProgressArtifact | None = None
+    def __init__(self, workspace: Path | None = None) -> None:
+        """With the experiment's `workspace`, the answer has links to MLflow."""
+        self._workspace = workspace
+        self._progress: ProgressArtifact | None = None
 
     @property
     def log(self) -> Log:
@@ -80,14 +86,23 @@ class PrefectOrchestrator(Orchestrator):
             self._progress.describe(activity, n_failed)
 
     def show_results(self, outcome: Outcome) -> None:
-        """Show tables on the page of the flow run, if the server answers."""
+        """Show the answer on the page of the flow run, if the server answers."""
         try:
             expect_server()
-            show_outcome(outcome, get_run_logger())
+            show_outcome(outcome, get_run_logger(), self._links(outcome))
         except (httpx.HTTPError, ServiceUnavailable) as error:
             unseen = str(PrefectUnseen(what="tables", reason=error))
             LISTENER.get().warn(unseen)
             LOG.warning("%s", unseen)
+
+    def _links(self, outcome: Outcome) -> dict[str, str]:
+        if self._workspace is None or outcome.publication is None:
+            return {}
+        try:
+            return mlflow_links(outcome.name, self._workspace)
+        except ServiceUnavailable as error:
+            self.log.info("The answer has no links. %s", error)
+            return {}
 
     def close(self) -> None:
         """Send the last progress."""
@@ -112,7 +127,7 @@ def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: boo
     The parameters of its flow run are a record only, which is shortened to what any server accepts.
     """
     name = config.experiment.name or plan_experiment(config, points).name
-    work = partial(run_in_flow, config, points, execute=execute)
+    composed = config, points
 
     @flow(
         name=FLOW,
@@ -120,8 +135,9 @@ def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: boo
         persist_result=False,
     )
     def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
-        del name, config, points
-        work()
+        del config, points
+        with attending():
+            run_in_flow(*composed, name=name, execute=execute)
 
     record = config.model_dump(mode="json"), [point.model_dump(mode="json") for point in points]
     if len(json.dumps(record)) > MAX_RECORD_BYTES:
@@ -129,17 +145,27 @@ def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: boo
     recorded(name, *record)
 
 
-def run_in_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
-    """Run an experiment as the work of the current flow run."""
-    prepare_environment(config.workspace)
-    mark_flow_run(open_workspace(config.workspace).folder)
+@contextmanager
+def attending() -> Iterator[None]:
+    """Send the heartbeats of the current flow run, and keep its page free of noise and of an earlier try."""
     for name in ("prefect.flow_runs", "prefect.task_runs"):
         logging.getLogger(name).addFilter(prefect_tasks.is_worth_reading)
+    with heartbeats():
+        if flow_run.run_count > 1:
+            clear_page()
+        yield
+
+
+def run_in_flow(
+    config: ExperimentConfig, points: Sequence[Point], *, execute: bool, name: str | None = None
+) -> None:
+    """Run an experiment as the work of the current flow run. `name` is that of its plan, if it is known."""
+    prepare_environment(config.workspace)
+    mark_flow_run(open_workspace(config.workspace).folder, name)
     outcome = OUTCOME.get(FlowOutcome())
     outcome.has_begun = True
     try:
-        with heartbeats():
-            run_experiment(config, points, PrefectOrchestrator(), execute=execute)
+        run_experiment(config, points, PrefectOrchestrator(config.workspace), execute=execute)
     except BaseException as error:  # Ctrl-C, too
         outcome.error = error
         raise

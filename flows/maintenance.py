@@ -12,12 +12,13 @@ from quorumlab.flows.benchmarks.cases import SCHEDULED_NAMES
 from quorumlab.flows.commands.clean import clean_workspace
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.commands.replay import replay_run
-from quorumlab.flows.deployed import run_command, run_from_form
+from quorumlab.flows.deployed import compose_for_worker, deployed, run_command, run_composed
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import cases_of_suite
 from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
 
 CANARY = (
     "model=network",
@@ -61,7 +62,8 @@ def benchmark(
             cases, folder, console, repeat=repeat, baseline=before, threshold=threshold
         )
 
-    run_command("benchmark", work)
+    with deployed():
+        run_command("benchmark", work)
 
 
 @flow(name="canary", persist_result=False)
@@ -70,12 +72,14 @@ def canary() -> None:
 
     The first run with each model version records the expected results.
     """
-    if _is_left_to_a_job():
-        return
-    name, folder = run_from_form(list(CANARY)), workspace_folder()
-    with opened(folder) as (_, ledger):
-        keys = [row.run_key for row in ledger.runs_of(name)]
-    run_command("canary", lambda c: {replay_run(folder, k, c) for k in keys} == {True})
+    with deployed():
+        if _is_left_to_a_job():
+            return
+        name, folder = run_composed(*compose_for_worker(list(CANARY))), workspace_folder()
+        mark_experiment_done()
+        with opened(folder) as (_, ledger):
+            keys = [row.run_key for row in ledger.runs_of(name)]
+        run_command("canary", lambda c: {replay_run(folder, k, c) for k in keys} == {True})
 
 
 @flow(name="reconcile", persist_result=False)
@@ -85,9 +89,10 @@ def reconcile(*, dry_run: bool = False) -> None:
     Args:
         dry_run: Only report what would be done.
     """
-    if _has_experiments():
-        folder = workspace_folder()
-        run_command("reconcile", lambda c: reconcile_workspace(folder, c, dry_run=dry_run))
+    with deployed():
+        if _has_experiments():
+            folder = workspace_folder()
+            run_command("reconcile", lambda c: reconcile_workspace(folder, c, dry_run=dry_run))
 
 
 @flow(name="clean", persist_result=False)
@@ -97,9 +102,10 @@ def clean(*, dry_run: bool = True) -> None:
     Args:
         dry_run: Only report what would be removed.
     """
-    if _has_experiments():
-        folder = workspace_folder()
-        run_command("clean", lambda c: clean_workspace(folder, c, dry_run=dry_run))
+    with deployed():
+        if _has_experiments():
+            folder = workspace_folder()
+            run_command("clean", lambda c: clean_workspace(folder, c, dry_run=dry_run))
 
 
 def _has_experiments() -> bool:

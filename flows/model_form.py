@@ -20,7 +20,7 @@ from quorumlab.flows.config.registered import (
     registered_models,
     registration,
 )
-from quorumlab.flows.deployed import run_from_form
+from quorumlab.flows.deployed import deployed, run_from_form
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Seeds, Word
 from quorumlab.sim_core.errors import as_sentence
@@ -43,6 +43,7 @@ Metrics = Annotated[
     list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
 ]
 METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
+NAME_HELP = "An experiment to repeat or extend. If empty, the Run Name names a new one."
 SEEDS_HELP = "Seeds that the model gets as they are. Their number sets the replicates."
 DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
 
@@ -67,7 +68,8 @@ def model_form(model: str) -> Flow[..., None]:
     fields = _fields(found)
 
     def form(**given: Any) -> None:
-        run_from_form([f"model={model}", *_overrides(found, fields, given)])
+        with deployed():
+            run_from_form([f"model={model}", *_overrides(found, fields, given)])
 
     parameters = [
         inspect.Parameter(
@@ -98,9 +100,7 @@ def _fields(model: Registration) -> dict[str, FormField]:
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
         FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),
         FormField("experiment.seeds", Seeds, list(section.seeds or ()), SEEDS_HELP),
-        FormField(
-            "experiment.name", NameOrEmpty, "", "Name of the experiment. Generated if empty."
-        ),
+        FormField("experiment.name", NameOrEmpty, "", NAME_HELP),
     ]
     metrics = list(model.config.comparison.metrics)
     general.append(FormField("comparison.metrics", Metrics, metrics, METRICS_HELP))

@@ -11,9 +11,10 @@ from pydantic import BeforeValidator, GetJsonSchemaHandler
 
 from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.registered import refuse_untrusted
-from quorumlab.flows.deployed import run_in_job, tell_flow
+from quorumlab.flows.deployed import deployed, named_after, run_in_job, tell_flow
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.flow_run import PrefectOrchestrator, call_flow, run_as_flow, run_in_flow
+from quorumlab.flows.run_names import given_name
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -30,8 +31,8 @@ __all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
 
 def _flow_run_name() -> str:
     config: Any = flow_run.parameters["config"]
-    section = config if isinstance(config, dict) else config.model_dump()
-    return str(section["experiment"]["name"] or section["experiment"]["title"])
+    section = (config if isinstance(config, dict) else config.model_dump())["experiment"]
+    return str(flow_run.name if given_name() else section["name"] or section["title"])
 
 
 class NetworkForm:
@@ -68,10 +69,28 @@ def experiment(
             program that is not registered.
         QuorumlabError: as `run_experiment`.
     """
+    with deployed(), waiting_for_other_hosts(tell_flow):
+        config = _checked(config, points)
+        run_name = given_name()
+        if not execute or run_name == config.experiment.title:  # this flow has named its run
+            run_name = None
+        with named_after(run_name, config) as named:
+            _run(named_apart(named, points), points, execute=execute)
+
+
+def _run(config: ExperimentConfig, points: list[Point], *, execute: bool) -> None:
+    if execute and config.executor.kind == "slurm":
+        plan, _ = check_before_start(config, points)
+        with run_in_job(config, points, plan) as named:
+            run_in_flow(named, points, execute=False, name=named.experiment.name)
+    else:
+        run_in_flow(config, points, execute=execute, name=config.experiment.name)
+
+
+def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
+    """Return a configuration as a worker may run it, if it comes from a form."""
     context = FlowRunContext.get()
-    if (
-        context and context.flow_run and context.flow_run.deployment_id
-    ):  # the values come from a form
+    if context and context.flow_run and context.flow_run.deployment_id:
         asked, own = config.workspace.expanduser().absolute(), workspace_folder()
         if asked != own:
             raise ConfigurationError(
@@ -85,10 +104,4 @@ def experiment(
                 "for the forms of models"
             )
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
-    with waiting_for_other_hosts(tell_flow):
-        config = named_apart(config, points)
-        if execute and config.executor.kind == "slurm":
-            with run_in_job(config, points, check_before_start(config, points)[0]) as named:
-                run_in_flow(named, points, execute=False)
-        else:
-            run_in_flow(config, points, execute=execute)
+    return config

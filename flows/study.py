@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from typing import Any
 
 from prefect import flow, get_run_logger
-from prefect.artifacts import create_markdown_artifact
+from prefect.runtime import flow_run
 
 from quorumlab.flows.config.overrides import quoted
-from quorumlab.flows.deployed import compose_for_worker, run_composed, tell_flow
-from quorumlab.flows.services.heartbeats import heartbeats
+from quorumlab.flows.deployed import compose_for_worker, deployed, run_composed, tell_flow
+from quorumlab.flows.run_names import given_name
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
@@ -37,9 +37,15 @@ from quorumlab.tasks.history.nights import (
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
+from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
 
 
-@flow(name="study", flow_run_name="{study}", persist_result=False)
+def _flow_run_name() -> str:
+    return str(flow_run.name if given_name() else flow_run.parameters["study"])
+
+
+@flow(name="study", flow_run_name=_flow_run_name, persist_result=False)
 def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
     """Run a study, and compare it with the last time that it passed or was accepted.
 
@@ -52,7 +58,7 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
     """
     alerts = Alerts(study, get_run_logger().warning)
     try:
-        with heartbeats(), waiting_for_other_hosts(tell_flow):
+        with deployed(), waiting_for_other_hosts(tell_flow):
             night = _run_night(study, alerts, accept=accept)
     except Exception as error:
         issue = Issue(
@@ -77,11 +83,13 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
         return compose_for_worker([f"+study={quoted(study)}", *more])
 
     config, points = compose(())
+    run_name = None if flow_run.name == study else given_name()
     if method_of(config).explores:
-        run_composed(config, points)
+        run_composed(config, points, run_name)
         return None
-    config = _dated(config, points)
+    config = _dated(config, points, run_name)
     run_composed(config, points)
+    mark_experiment_done()
     with opened(config.workspace) as (workspace, ledger):
         night = judge_night(workspace, ledger, study, config)
         if accept:
@@ -104,17 +112,17 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 def _announce(night: Night, config: ExperimentConfig) -> None:
     with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
-        create_markdown_artifact(
-            night.to_markdown(), key="regression", description=f"{night.name}: {night.status}"
-        )
+        text, description = night.to_markdown(), f"{night.name}: {night.status}"
+        keep_for_programs("regression", text, description)
+        show_above_answer(text, description)
         try:
             publish_night(ledger, night)
         except ServiceUnavailable as error:
             get_run_logger().warning("%s", str(error))
 
 
-def _dated(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
-    title = config.experiment.name or config.experiment.title
+def _dated(config: ExperimentConfig, points: list[Point], run_name: str | None) -> ExperimentConfig:
+    title = run_name or config.experiment.name or config.experiment.title
     name = next(dated_names(title))
     if Workspace(config.workspace).has_ledger:
         key = plan_experiment(config, points).key

@@ -6,11 +6,11 @@ runs. There is no free text: names have a pattern, choices are listed, numbers h
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NamedTuple
 
 from prefect import flow
-from prefect.artifacts import create_table_artifact
 from pydantic import Field
 from pydantic_core import CoreSchema, core_schema
 from rich.console import Console
@@ -18,11 +18,12 @@ from rich.console import Console
 from quorumlab.flows.commands.compare_stored import compare_stored
 from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.registered import WORD, registration
-from quorumlab.flows.deployed import run_command, run_from_form
+from quorumlab.flows.deployed import deployed, run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 
 
@@ -79,7 +80,8 @@ def quickstart(replicates: Replicates = 20, profile: Profile | None = None) -> N
         profile: Resource preset for your machine.
     """
     overrides = ["+study=quickstart", f"experiment.replicates={replicates}"]
-    run_from_form([*overrides, *([f"profile={profile}"] if profile else [])])
+    with deployed():
+        run_from_form([*overrides, *([f"profile={profile}"] if profile else [])])
 
 
 @flow(name="sweep", persist_result=False)
@@ -108,7 +110,7 @@ def sweep(
     Empty fields take their values from the study, the profile or the defaults.
 
     Args:
-        name: Experiment name (letters, digits, - and _). Generated if empty.
+        name: An experiment to repeat or extend. If empty, the Run Name names a new one.
         study: Preset experiment. Its points are combined with the lists below.
         profile: Resource preset for your machine.
         model: Model to simulate: the built-in network, or one registered in `conf/model`.
@@ -124,7 +126,7 @@ def sweep(
         replicates: Runs per point, from 1 to 1,000.
         seed: Random seed of the experiment, 0 or greater.
         executor: Backend that executes the runs.
-        shares_of_liars: Old name of the adversary shares. Leave it empty.
+        shares_of_liars: The adversary shares, as programs of the first release pass them.
         seeds: Seeds that a registered model gets as they are, one per replicate.
     """
     lists: dict[str, Sequence[object]] = {
@@ -148,16 +150,19 @@ def sweep(
         "simulation.steps": steps,
     }
     overrides = [f"{key}={value}" for key, value in single.items() if value is not None]
-    if parameters:
-        chosen = registration([*worker_overrides(), *overrides])
-        for key, values in parameters.items():
-            for value in values:
-                chosen.check(key, value)
-    overrides += [f"{key}={','.join(map(str, values))}" for key, values in lists.items() if values]
-    overrides += [
-        f"parameters.{k}={','.join(map(override_value, v))}" for k, v in parameters.items()
-    ]
-    run_from_form(overrides)
+    with deployed():
+        if parameters:
+            chosen = registration([*worker_overrides(), *overrides])
+            for key, values in parameters.items():
+                for value in values:
+                    chosen.check(key, value)
+        overrides += [
+            f"{key}={','.join(map(str, values))}" for key, values in lists.items() if values
+        ]
+        overrides += [
+            f"parameters.{k}={','.join(map(override_value, v))}" for k, v in parameters.items()
+        ]
+        run_from_form(overrides)
 
 
 @flow(name="compare", persist_result=False)
@@ -190,6 +195,7 @@ def compare(
                     html_file=page,
                 )
         description = f"{', '.join(experiments)}: points compared with {report.baseline}"
-        create_table_artifact(verdict_rows(report), key="verdicts", description=description)
+        keep_for_programs("verdicts", json.dumps(verdict_rows(report)), description)
 
-    run_command("comparison", work)
+    with deployed():
+        run_command("comparison", work)

@@ -26,6 +26,7 @@ from typer import BadParameter, Option
 from quorumlab.flows.config.registered import has_own_default
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
+from quorumlab.flows.services.plain_forms import simplify_forms
 from quorumlab.flows.services.project_deployments import project_deployments
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.folders.temporary import TemporaryFolder
@@ -71,6 +72,7 @@ def register(
     _deploy(yaml.safe_dump(built_in))
     register_crash_detection()
     register_project()
+    simplify_forms(POOL)
     if n_skipped := skip_missed_runs(POOL):
         print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
 

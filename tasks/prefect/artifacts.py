@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import base64
 import contextvars
+import json
 import logging
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import httpx
-from prefect.artifacts import (
-    create_markdown_artifact,
-    create_progress_artifact,
-    create_table_artifact,
-    update_progress_artifact,
-)
+from prefect.artifacts import create_progress_artifact, update_progress_artifact
 
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, probability
@@ -28,16 +24,19 @@ from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.prefect.answer_artifact import PROGRESS, keep_for_programs, show_answer
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
 MAX_VERDICTS, MAX_FIGURE_BYTES = 500, 500_000
-MAX_SENTENCES = 20
+MAX_SENTENCES, MAX_PROBLEMS = 20, 200
 MAX_COLUMNS = 4
 """Points with a column each in the table of results; more points have a row each."""
-FIRST_LINE_SECONDS, MAX_LINE_SECONDS = 30.0, 600.0
-"""The first and the longest time between two lines about the progress in the log."""
+MIN_LINE_SECONDS, MAX_LINE_SECONDS = 10.0, 600.0
+"""The shortest and the longest time between two lines about the progress in the log."""
+MAX_ROWS = 50
+"""Rows of a table in the answer."""
 MAX_EXECUTING = 20
 
 
@@ -47,7 +46,8 @@ class ProgressArtifact:
     def __init__(self, total_steps: int, log: Log = LOG) -> None:
         self._total, self._log = max(total_steps, 1), log
         self._percent, self._description = 0.0, ""
-        self._began, self._next_line = time.monotonic(), FIRST_LINE_SECONDS
+        self._began, self._next_line = time.monotonic(), MIN_LINE_SECONDS
+        self._has_steps = False
         self._closed = threading.Event()
         run = contextvars.copy_context().run
         self._thread = threading.Thread(target=run, args=(self._send,), daemon=True)
@@ -57,6 +57,8 @@ class ProgressArtifact:
         """Show how many steps are committed. A further round brings a new total."""
         self._total = total_steps or self._total
         self._percent = float(100 * min(done_steps, self._total) // self._total)
+        if done_steps and not self._has_steps:  # the first steps get a line in the log at once
+            self._has_steps, self._next_line = True, 0.0
 
     def describe(self, activity: Activity, n_failed: int) -> None:
         """Say what is executing: beside the bar, and now and then in the log, which the page opens with."""
@@ -66,7 +68,7 @@ class ProgressArtifact:
         )
         self._description = "\n".join([summary, "", *(f"- {for_markdown(run)}" for run in runs)])
         if (seconds := time.monotonic() - self._began) >= self._next_line:
-            self._next_line = seconds + min(seconds, MAX_LINE_SECONDS)
+            self._next_line = seconds + min(max(seconds, MIN_LINE_SECONDS), MAX_LINE_SECONDS)
             self._log.info("%.0f %% of the steps are done; %s", self._percent, summary)
 
     def close(self) -> None:
@@ -82,7 +84,7 @@ class ProgressArtifact:
             is_last, percent, text = self._closed.is_set(), self._percent, self._description
             try:
                 if artifact is None:
-                    artifact = create_progress_artifact(percent, key="progress")
+                    artifact = create_progress_artifact(percent, key=PROGRESS)
                 elif (percent, text) != shown:
                     update_progress_artifact(artifact, percent, text or None)
             except httpx.HTTPError as error:
@@ -94,17 +96,44 @@ class ProgressArtifact:
             self._closed.wait(UPDATE_SECONDS)
 
 
-def show_outcome(outcome: Outcome, log: Log = LOG) -> None:
-    """Show the answer in the flow run's log, which its page opens with, and create the artifacts."""
-    name, warnings = outcome.name, outcome.warnings[:MAX_SENTENCES]
-    _show_tables(name, outcome.conclusion)
-    _show_problems(name, warnings, outcome.results.records)
+def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | None = None) -> None:
+    """Show the answer in the flow run's log, which its page opens with, and as its artifact.
+
+    The artifact also has the tables, and `links` by their titles. Programs find each part under a key.
+
+    Raises:
+        httpx.HTTPError: the server does not answer.
+    """
+    name, counts, warnings = outcome.name, outcome.counts, outcome.warnings[:MAX_SENTENCES]
+    count = f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
+    description = f"{name}: {count}"
     if (answer := outcome.answer) is not None:
         lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
         log.info("%s", "\n".join([answer.heading, *lines]))
-        text = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
-        first = for_markdown(next(iter(answer.texts), "the answer"))
-        create_markdown_artifact(text, key="best", description=f"{name}: {first}")
+        description = f"{name}: {for_markdown(next(iter(answer.texts), 'the answer'))}"
+        best = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
+        keep_for_programs("best", best, description)
+    found = findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome))
+    if warnings:
+        text = "\n".join(["# Warnings", *(f"- {for_markdown(each)}" for each in warnings)])
+        keep_for_programs("warnings", text, f"{name}: doubts about the results")
+    if outcome.effort.executor:
+        count += f". Simulated by {outcome.effort.executor}"
+    parts = [f"# {name}", f"{count}.", found]
+    if problems := _problems(outcome.results.records):
+        text = "\n".join(["# Runs without a result", *problems[:MAX_PROBLEMS]])
+        keep_for_programs("problems", text, "Runs that did not finish")
+        parts += ["## Runs without a result", "\n".join(problems[:MAX_SENTENCES])]
+        parts += _left_out(len(problems) - MAX_SENTENCES)
+    more = [f"- [{title}]({address})" for title, address in (links or {}).items()]
+    more.append(f"- `experiments/{name}/report.html` in the workspace")
+    parts.append("\n".join(more))
+    keep_for_programs("summary", "\n\n".join(filter(None, parts)))
+    for key, title, rows in _tables(outcome.conclusion):
+        keep_for_programs(key, json.dumps(rows), f"{name}: {title}")
+        parts += [f"### {title[:1].upper()}{title[1:]}", _as_table(rows[:MAX_ROWS])]
+        parts += _left_out(len(rows) - MAX_ROWS)
+    show_answer("\n\n".join(filter(None, parts)), description)
 
 
 def inline_figure(outcome: Outcome) -> str:
@@ -114,43 +143,37 @@ def inline_figure(outcome: Outcome) -> str:
     return f"data:image/png;base64,{base64.b64encode(outcome.figure.read_bytes()).decode()}"
 
 
-def _show_tables(name: str, found: Findings) -> None:
+def _tables(found: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
+    """Yield the key, the title and the rows of each table, in Markdown."""
     for number, table in enumerate(found.overview, 1):
-        create_table_artifact(
-            _as_markdown(table_rows(table)),
-            key="results" if number == 1 else f"results-{number}",
-            description=f"{name}: {for_markdown(table.title)}",
-        )
+        key = "results" if number == 1 else f"results-{number}"
+        yield key, for_markdown(table.title), _as_markdown(table_rows(table))
     if (comparison := found.comparison) is not None and comparison.comparisons:
-        create_table_artifact(
-            _as_markdown(verdict_rows(comparison.of_outcomes)),
-            key="verdicts",
-            description=f"{name}: points compared with {for_markdown(comparison.baseline)}",
-        )
+        title = f"points compared with {for_markdown(comparison.baseline)}"
+        yield "verdicts", title, _as_markdown(verdict_rows(comparison.of_outcomes))
 
 
-def _show_problems(name: str, warnings: list[str], records: Sequence[RunRecord]) -> None:
-    if warnings:
-        text = _as_list("Warnings", warnings)
-        create_markdown_artifact(
-            text, key="warnings", description=f"{name}: doubts about the results"
-        )
-    lines = [
+def _problems(records: Sequence[RunRecord]) -> list[str]:
+    return [
         f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in records
         if r.state != "finished"
     ]
-    if lines:
-        text = "\n".join(["# Runs without a result", *lines[:200]])
-        create_markdown_artifact(text, key="problems", description="Runs that did not finish")
 
 
-def _as_list(title: str, texts: list[str]) -> str:
-    return "\n".join([f"# {title}", *(f"- {for_markdown(text)}" for text in texts)])
+def _left_out(n_rows: int) -> list[str]:
+    return [f"{n_rows:,} more are left out here."] if n_rows > 0 else []
+
+
+def _as_table(rows: list[dict[str, str]]) -> str:
+    if not rows:
+        return ""
+    lines = [map(for_markdown, rows[0]), ["---"] * len(rows[0]), *(row.values() for row in rows)]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
 
 
 def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
-    """Escape the cells of a table, which Prefect renders as Markdown."""
+    """Escape the cells of a table for Markdown."""
     return [{heading: for_markdown(cell) for heading, cell in row.items()} for row in rows]
 
 

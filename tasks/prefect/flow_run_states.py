@@ -1,4 +1,8 @@
-"""Correct the states of Prefect's flow runs to match the ledger."""
+"""Correct the states of Prefect's flow runs to match the ledger.
+
+Labels say what a flow run is about, because the parameters of a form name neither its workspace nor,
+as a rule, its experiment.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,12 @@ from prefect.states import AwaitingRetry, Cancelled, Completed, Crashed, Failed
 from quorumlab.sim_core.folders.workspace_identity import MARK, provide_identity, read_identity
 
 FLOW = "experiment"
+FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "canary"]
+"""The flows that run an experiment."""
+EXPERIMENT = "quorumlab.experiment"
+"""The label with the name of a flow run's experiment."""
+IS_DONE = "quorumlab.experiment_is_done"
+"""The label of a flow run that may go on after its experiment, as a night does to judge it."""
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
 CANCELLED = [StateType.CANCELLING, StateType.CANCELLED]
@@ -34,27 +44,60 @@ class Record:
     """A flow run that Prefect lists as running, pending, crashed or cancelling."""
 
     ids: tuple[UUID, ...]
-    """The flow run `experiment`, and the deployed one that has started it, such as `sweep`."""
+    """The flow run, and the one of which it is a subflow."""
     name: str
     state: str
     parameters: dict[str, Any]
+    """What describes its experiment: a `name`, or a `config` and `points`."""
     is_deployed: bool
     """Whether a worker runs it again when it is scheduled."""
     seconds_in_state: float
 
 
-def mark_flow_run(workspace: Path) -> None:
-    """Label the current flow run, if there is one, with the identity of an existing workspace.
+def mark_flow_run(workspace: Path, experiment: str | None = None) -> None:
+    """Label the current flow run with the identity of an existing workspace, and with its experiment.
 
     Raises:
         WorkspaceError: the file of its identity is damaged.
         httpx.HTTPError: the server does not answer.
     """
+    if _current() is not None:
+        about = {} if experiment is None else {EXPERIMENT: experiment, IS_DONE: False}
+        _label({MARK: provide_identity(workspace).id, **about})
+
+
+def mark_experiment_done() -> None:
+    """Note that the ledger no longer says which state the current flow run should have.
+
+    Raises:
+        httpx.HTTPError: the server does not answer.
+    """
+    _label({IS_DONE: True})
+
+
+def experiment_of_earlier_try() -> str | None:
+    """Return the experiment that the current flow run had before a retry."""
+    run = _current()
+    name = (run.labels or {}).get(EXPERIMENT) if run is not None else None
+    return name if isinstance(name, str) and run is not None and run.run_count > 1 else None
+
+
+def _current() -> FlowRun | None:
     context = FlowRunContext.get()
-    if context is not None and context.flow_run is not None:
-        labels: dict[str, Any] = {MARK: provide_identity(workspace).id}
+    return context.flow_run if context is not None else None
+
+
+def _label(labels: dict[str, Any]) -> None:
+    if (run := _current()) is not None:
         with get_client(sync_client=True) as client:
-            client.update_flow_run_labels(context.flow_run.id, labels)
+            client.update_flow_run_labels(run.id, labels)
+
+
+def _described(run: FlowRun) -> dict[str, Any]:
+    """Return what describes a flow run's experiment; nothing if it has not planned one yet."""
+    if name := (run.labels or {}).get(EXPERIMENT):
+        return {"name": name}
+    return run.parameters if isinstance(run.parameters.get("config"), dict) else {}
 
 
 def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record]:
@@ -77,7 +120,7 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
     records, seen = [], set()
     with get_client(sync_client=True) as client:
         for run in _open_runs(client):
-            if not is_ours(run):
+            if not is_ours(run) or not _described(run) or (run.labels or {}).get(IS_DONE):
                 continue
             parent = _parent(client, run)
             is_first = parent is not None and parent.id not in seen  # retries share a parent
@@ -89,7 +132,7 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
                     ids=tuple(dict.fromkeys((run.id, outer.id))),
                     name=outer.name,
                     state=outer.state.type.value,
-                    parameters=run.parameters,
+                    parameters=_described(run),
                     is_deployed=outer.deployment_id is not None,
                     seconds_in_state=(datetime.now(UTC) - outer.state.timestamp).total_seconds(),
                 )
@@ -111,14 +154,14 @@ def was_cancelled(
         return False
     with get_client(sync_client=True) as client:
         for run in islice(_open_runs(client, list(StateType)), MAX_SEARCHED):
-            if (run.labels or {}).get(MARK) == identity.id and name_of(run.parameters) == name:
+            if (run.labels or {}).get(MARK) == identity.id and name_of(_described(run)) == name:
                 runs = (run, _parent(client, run, CANCELLED))
                 return any(each and each.state and each.state.type in CANCELLED for each in runs)
     return False
 
 
 def _open_runs(client: SyncPrefectClient, states: Sequence[StateType] = OPEN) -> Iterator[FlowRun]:
-    flows = FlowFilter.model_validate({"name": {"any_": [FLOW]}})
+    flows = FlowFilter.model_validate({"name": {"any_": FLOWS}})
     open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": list(states)}}})
     offset = 0
     while runs := client.read_flow_runs(

@@ -1,0 +1,119 @@
+"""Name an experiment after the *Run Name* of the form that has started it.
+
+"Quota, 2nd try" becomes the experiment `Quota-2nd-try`. Prefect lets many flow runs share a name, so
+the next one gets `Quota-2nd-try-2`, and no finished result changes.
+
+A name that Prefect has generated names nothing. Prefect does not record who has named a flow run, so
+such a name is known by its words. Prefect makes them in three places:
+
+- its server, for schedules and programs: `ruby-otter`
+- its form: `Sleek-Asp`
+- the form of its older pages: `omega652-fina-reach`
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import count
+from pathlib import Path
+
+import prefect
+from coolname.data import config as word_lists
+from prefect.runtime import flow_run
+
+from quorumlab.flows.config.overrides import as_name
+from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.extensions import MAX_NAME
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+
+PAGES = Path(prefect.__file__).parent / "server"
+FORM_SCRIPTS = "ui-v2/assets/deployment_._id.run-*.js"
+OLDER_SCRIPTS = "ui/assets/index-*.js"
+GREEK_LETTER = (
+    "(?:alpha|beta|gamma|delta|epsilon|zeta|eta|theta|iota|kappa|lambda|mu|nu|xi|omicron|pi|rho"
+    r"|sigma|tau|upsilon|phi|chi|psi|omega)\d*"
+)
+
+
+def given_name() -> str | None:
+    """Return the name that somebody has given the current flow run, in the letters of an experiment's."""
+    name = flow_run.name or ""
+    if not name or is_generated(name):
+        return None
+    plain = as_name(name)
+    if plain == "x" and "x" not in name:  # none of its signs is allowed
+        return None
+    return plain[:MAX_NAME]
+
+
+def is_generated(name: str) -> bool:
+    """Return whether Prefect could have made up the name of a flow run.
+
+    >>> [is_generated(name) for name in ("ruby-otter", "Sleek-Asp", "omega652-fina-reach")]
+    [True, True, True]
+    >>> [is_generated(name) for name in ("small-fleet", "Small-Fleet", "beta-sweep")]
+    [False, False, False]
+    """
+    first, _, rest = name.partition("-")
+    if first in _server_words("adj_any") and rest in _server_words("subj"):
+        return True
+    if first.istitle() and rest:
+        adjectives = _page_words(FORM_SCRIPTS, "Sleek")
+        return first in adjectives and rest in _page_words(FORM_SCRIPTS, "Aardvark")
+    if re.fullmatch(GREEK_LETTER, first) and (rest or not first.isalpha()):
+        stars = _page_words(OLDER_SCRIPTS, "andromedae")
+        star, _, ending = rest.rpartition("-")
+        return rest in stars or (star in stars and ending in _page_words(OLDER_SCRIPTS, "conflux"))
+    return False
+
+
+def _server_words(kind: str) -> set[str]:
+    entry = word_lists[kind]
+    return set(entry.get("words", ())).union(*map(_server_words, entry.get("lists", ())))
+
+
+def _page_words(scripts: str, member: str) -> set[str]:
+    """Return the list of words in Prefect's scripts that has a member.
+
+    A script has a short list as [`a`,`b`], and a long one as `a.b`.split(`.`).
+    """
+    for file in PAGES.glob(scripts):
+        script = file.read_text("utf-8")
+        for found in re.finditer(f"[`.]{member}[`.]", script):
+            begin, end = script.rfind("=", 0, found.start()), found.end()
+            words = re.match(r"=\[?`(.*?)`(?:\]|\.split)", script[begin : end + 100_000])
+            if words is not None:
+                return set(re.split(r"`,`|\.", words[1]))
+    return set()
+
+
+@contextmanager
+def free_name(workspace: Path, wanted: str) -> Iterator[str]:
+    """Yield a name that no experiment has, and keep other flow runs from taking it during the block.
+
+    Raises:
+        WorkspaceError: the workspace cannot be used.
+    """
+    import fcntl  # Windows has none
+
+    place = open_workspace(workspace)
+    locks = place.folder / "flow_runs"
+    locks.mkdir(exist_ok=True)
+    for number in count(1):
+        ending = "" if number == 1 else f"-{number}"
+        name = wanted[: MAX_NAME - len(ending)] + ending
+        with (locks / f"{name.lower()}.lock").open("w") as lock:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                continue
+            taken = set()
+            if place.has_ledger:
+                with accepting_snapshot(), opened(place.folder) as (_, ledger):
+                    taken = {each.name.lower() for each in ledger.experiments()}
+            if name.lower() not in taken:  # some disks ignore case
+                yield name
+                return
