@@ -47,7 +47,7 @@ def _flow_run_name() -> str:
 
 @flow(name="study", flow_run_name=_flow_run_name, persist_result=False)
 def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
-    """Run a study, and compare it with the last time that it passed or was accepted.
+    """Run a study, and compare its results with those of its earlier nights.
 
     If the model's code has changed, both versions are also timed, and a slowdown is reported.
 
@@ -70,7 +70,7 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
         alerts.report([issue], time.time())
         raise
     if night is not None and night.slower:
-        advice = f"Its benchmark and its profile are in experiments/{night.name}/{SPEED_FOLDER}"
+        advice = f"Its measurements are in experiments/{night.name}/{SPEED_FOLDER}"
         alerts.report([Issue("slowdown", "high", night.headline, advice)], time.time())
     if night is not None and night.status == Status.WORSE and fail_on_worse:
         raise RunFailed(f"{night.headline} {night.advice}")
@@ -112,9 +112,9 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 def _announce(night: Night, config: ExperimentConfig) -> None:
     with opened(config.workspace) as (_, ledger):
         get_run_logger().info("%s", night.headline)
-        text, description = night.to_markdown(), f"{night.name}: {night.status}"
-        keep_for_programs("regression", text, description)
-        show_above_answer(text, description)
+        text = night.to_markdown()
+        keep_for_programs("regression", text, f"{night.name}: {night.status}")
+        show_above_answer(text, f"{night.name}: {night.outcome}")
         try:
             publish_night(ledger, night)
         except ServiceUnavailable as error:
