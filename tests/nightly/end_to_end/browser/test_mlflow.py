@@ -61,6 +61,8 @@ def test_points_of_one_sweep_and_of_two_are_compared(
 
     page.get_by_text("Model training").first.click()
     page.get_by_text("Town", exact=True).first.click()
+    expect(page.get_by_role("link", name="five-coins", exact=True)).to_be_visible()
+    listed = page.url
     page.get_by_role("link", name="three-coins", exact=True).click()
     with page.expect_popup() as opened:
         page.get_by_role("link", name="Compare the 6 points").click()
@@ -69,8 +71,7 @@ def test_points_of_one_sweep_and_of_two_are_compared(
     expect_comparison(page, 6)
     picture("mlflow_compare")
 
-    page.goto(f"{address}/#/experiments")
-    page.get_by_text("Town", exact=True).first.click()
+    page.goto(listed)
     for name in ("three-coins", "five-coins"):
         row = page.get_by_role("row").filter(has=page.get_by_role("link", name=name, exact=True))
         row.get_by_role("button").last.click()
