@@ -32,6 +32,7 @@ class Executing:
     steps: int
     usual_seconds: float | None
     """How long the finished runs of the point have taken."""
+    is_compiling: bool = False
 
     @property
     def is_late(self) -> bool:
@@ -41,6 +42,8 @@ class Executing:
 
     def __str__(self) -> str:
         """Return where it is executed, for how long, and at which step."""
+        if self.is_compiling:
+            return f"on {self.place}, which is compiling the model"
         step = f", at step {self.step:,} of {self.steps:,}" if self.steps > 1 else ""
         usual = f"; others took {in_units(self.usual_seconds or 0)}" if self.is_late else ""
         return f"on {self.place} for {in_units(self.seconds)}{step}{usual}"
@@ -64,6 +67,8 @@ class Activity:
         text = f"{n_runs:,} executing, {self.n_waiting:,} waiting"
         if self.n_waiting and not n_runs:
             return f"{text} for a worker"
+        if any(each.is_compiling for each in self.executing):
+            return f"{text}; the model is being compiled"
         if self.seconds_left is None:
             return f"{text}; the time left is not known"
         text += f"; about {in_units(max(1, self.seconds_left))} left"

@@ -9,7 +9,7 @@ import traceback
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import takewhile
+from itertools import chain, takewhile
 from typing import Any
 
 from quorumlab.sim_core.model_interface.evidence import Evidence, Look, SeparateProcess
@@ -19,6 +19,7 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 SLOW_SECONDS = 5.0
 """No run waits for longer behind another one."""
 MAX_FRAMES = 20
+NUMBA_COMPILER = "numba.core.compiler"
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,8 @@ class Heartbeat:
     """Runs of the batch that the worker leaves to others."""
     is_overdue: bool = False
     """Whether one step has outlasted the time limit, so that only the worker's end can stop it."""
+    is_compiling: bool = False
+    """Whether Numba is compiling the model. No step ends meanwhile, and nothing is wrong."""
 
     @property
     def run_key(self) -> str:
@@ -116,7 +119,21 @@ class Watch:
             if returned:
                 self._returned, self._movable = set(returned), {}
         keys = tuple(spec.run_key for spec in current.specs)
-        return Heartbeat(keys, seconds, look, returned, current.is_overdue())
+        return Heartbeat(keys, seconds, look, returned, current.is_overdue(), _is_compiling())
+
+
+def _is_compiling() -> bool:
+    """Return whether a thread of this process is in Numba's compiler. Loading from its cache is not.
+
+    The stacks tell this without an import of Numba, which is slow and which most models do without.
+    """
+    if NUMBA_COMPILER not in sys.modules:
+        return False
+    stacks = map(traceback.walk_stack, sys._current_frames().values())  # noqa: SLF001 - documented
+    return any(
+        frame.f_globals.get("__name__") == NUMBA_COMPILER and frame.f_code.co_name != "<module>"
+        for frame, _ in chain.from_iterable(stacks)
+    )
 
 
 def _stack_of(thread: int) -> str:

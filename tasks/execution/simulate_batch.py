@@ -50,6 +50,10 @@ from quorumlab.tasks.session import Session
 
 LOG = logging.getLogger("quorumlab.runs")
 FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
+COMPILING = (
+    "Numba is compiling the model, which can take a minute or two. "
+    "The built-in model needs this only when you first use a part of it."
+)
 
 
 class BatchContext:
@@ -197,6 +201,8 @@ class _Work:
         """Take a worker's report, and return whether the worker may go on."""
         context, key, self._heartbeat = self._context, heartbeat.run_key, heartbeat
         context.workload.hear(self._index, heartbeat)
+        if heartbeat.is_compiling and self._session.telemetry.compiling():
+            self._session.note(COMPILING)
         self._count_written()
         if heartbeat.seconds >= SLOW_SECONDS and not context.executor.dies_with_driver:
             self._return([*heartbeat.returned, *(k for k in self._specs if k not in self._senders)])

@@ -25,6 +25,12 @@ class _Worker:
     """When it was done with its previous run."""
     heartbeat: Heartbeat | None = None
 
+    @property
+    def is_compiling(self) -> bool:
+        """Whether it has last reported that it compiles the model for a run that is not over."""
+        beat = self.heartbeat
+        return beat is not None and beat.is_compiling and beat.run_key in self.runs
+
     def current(self) -> tuple[tuple[str, ...], int]:
         """Return the runs that it executes, and their step. A short run ends before any heartbeat."""
         beat = self.heartbeat
@@ -59,6 +65,8 @@ class Workload:
         with self._lock:
             if (worker := self._workers.get(batch)) is not None:
                 worker.heartbeat = heartbeat
+                if heartbeat.is_compiling:  # it says nothing about how long runs take
+                    worker.since = self._clock()
                 for key in heartbeat.returned:
                     del worker.runs[key]
 
@@ -87,13 +95,10 @@ class Workload:
                 keys, step = worker.current()
                 (spec, first), seconds = worker.runs[keys[0]], self._clock() - worker.since
                 of_all = usual[spec.point] * len(keys) if spec.point in usual else None
-                found.append(
-                    (
-                        spec.point,
-                        first,
-                        Executing(keys, worker.place, seconds, step, spec.steps, of_all),
-                    )
+                run = Executing(
+                    keys, worker.place, seconds, step, spec.steps, of_all, worker.is_compiling
                 )
+                found.append((spec.point, first, run))
                 waiting[spec.point] -= len(keys)
         executing = sorted((each for _, _, each in found), key=lambda each: -each.seconds)
         left = _seconds_left([each for each in found if not each[2].is_late], waiting, usual)

@@ -72,6 +72,8 @@ class Telemetry:
         """Returns extra values for each sample."""
         self._checked = self._progressed = clock()
         self._checked_steps = 0
+        self._compiled: float | None = None
+        """When a worker last reported that it compiles the model."""
         self._seconds: defaultdict[str, float] = defaultdict(float)
         self._lock = threading.Lock()
 
@@ -139,7 +141,10 @@ class Telemetry:
         """Return the issues since the last check."""
         now, steps = self._clock(), self.node_steps
         elapsed = max(now - self._checked, 1e-3)
-        rate = (steps - self._checked_steps) / elapsed if self._is_executing() else None
+        has_compiled = self._compiled is not None and self._compiled >= self._checked
+        rate = None
+        if self._is_executing() and not has_compiled:
+            rate = (steps - self._checked_steps) / elapsed
         self._checked, self._checked_steps = now, steps
         figures = {
             "cpu_percent": fmean(sample.get(OTHERS, 0.0) for sample in self.samples),
@@ -187,6 +192,13 @@ class Telemetry:
             total = self._seconds.pop(segment.run_key)
             self.operations.record("run", total)
             self._traces.run(batch, segment.run_key, total)
+
+    def compiling(self) -> bool:
+        """Count a worker's compiling as progress, and not as slow steps. Return whether it is the first."""
+        with self._lock:
+            is_first = self._compiled is None
+            self._compiled = self._progressed = self._clock()
+        return is_first
 
     def ended(self, error: str | None) -> None:
         """Count a run that has ended."""

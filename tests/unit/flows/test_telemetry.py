@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from numba import njit
+from numba.extending import overload
 
 from quorumlab.sim_core.config import AlertsConfig, MonitoringConfig
 from quorumlab.sim_core.ledger.operations import Operations
-from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.sim_core.runs.watch import Watch, WatchedRuns
+from quorumlab.tasks.monitoring.sampling import MEMORY, read_resources
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from tests.support.commands.inline import heads, run_inline
 
@@ -84,3 +88,29 @@ def test_health_names_what_is_wrong(tmp_path: Path) -> None:
         now[0] = 61.0
         found = telemetry.health()
     assert {name for name, state in found.items() if state != "ok"} == {"ledger", "executor"}
+
+
+def test_compiling_is_said_once_and_is_no_stall(tmp_path: Path) -> None:
+    def answer() -> None: ...
+
+    @overload(answer)
+    def _called_by_the_compiler() -> Any:
+        heartbeats.append(watch.heartbeat())
+        return lambda: 42
+
+    heartbeats: list[Any] = []
+    watch = Watch()
+    watch.current = WatchedRuns([SimpleNamespace(run_key="a", max_seconds=300)])
+    njit(lambda: answer())()
+    heartbeats.append(watch.heartbeat())
+    assert [each.is_compiling for each in (heartbeats[0], heartbeats[-1])] == [True, False]
+    now = [0.0]
+    settings = MonitoringConfig(), AlertsConfig(), Operations()
+    telemetry = Telemetry("seen", *settings, show=print, folder=tmp_path, clock=lambda: now[0])
+    telemetry.samples.append({MEMORY: 0.0})
+    with telemetry.batch(0, 1):
+        for now[0] in (1.0, 100.0):
+            assert telemetry.compiling() == (now[0] == 1.0)
+        assert telemetry.check() == []
+        now[0] = 161.0
+        assert [issue.kind for issue in telemetry.check()] == ["stalled"]

@@ -30,6 +30,21 @@ def test_each_point_has_its_own_pace_and_a_hung_run_is_left_out():
     assert str(activity.executing[0]) == "on a for 90 s, at step 37 of 100; others took 10 s"
 
 
+def test_compiling_is_said_and_makes_no_run_late_or_slow():
+    now, runs = 0, runs_of("p", 4)
+    workload = Workload(runs, lambda: now)
+    workload.place(0, "a", [(run, 0) for run in runs])
+    now = 2
+    workload.end(runs[0], 0, is_finished=True)
+    now = 92
+    workload.hear(0, Heartbeat(("p1",), 90, Look(7, str), is_compiling=True))
+    assert str(workload.activity()) == "1 executing, 2 waiting; the model is being compiled"
+    assert str(workload.activity().executing[0]) == "on a, which is compiling the model"
+    now = 94
+    workload.end(runs[1], 0, is_finished=True)
+    assert str(workload.activity()) == "1 executing, 1 waiting; about 4 s left"
+
+
 def test_a_resumed_run_counts_only_its_own_steps():
     now, runs = 0, runs_of("p", 3)
     workload = Workload(runs, lambda: now)
