@@ -28,6 +28,7 @@ from quorumlab.flows.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.notebook.progress import NotebookProgress
 from quorumlab.flows.plain_arguments import Arguments
 from quorumlab.flows.results import Results
+from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -271,7 +272,7 @@ def _results(
             console.print(str(failure), style="bold red", markup=False)
     if failure is not None and raise_on_failure:
         raise failure
-    of_the_call = tuple(filter(None, [*doubts, config.tracking.warning]))
+    of_the_call = tuple(filter(None, [*doubts, store_passed_over(config)]))
     results = replace(load(name, workspace=config.workspace), _of_the_call=of_the_call)
     results = BatchResults(**vars(results)) if has_rows else results
     if progress is not None:

@@ -24,6 +24,7 @@ from quorumlab.flows.environment import (
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.failed_extension import SIZES, ExtensionFailed, take_back
 from quorumlab.flows.lost_tables import runs_without_tables
+from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.slurm.jobs import Job, jobs_of
 from quorumlab.flows.slurm.status import show_job
@@ -65,7 +66,7 @@ from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
 
 KEEP_OLD = "Keep it under a dated name, and run again?"
-_said = {""}
+_said: set[str] = set()
 """Warnings that a program gets only at its first experiment."""
 
 
@@ -118,9 +119,10 @@ def launch_study(
             job = submit(config, points, plan) if is_for_slurm(config) else None
         is_first = not any(open_workspace(config.workspace).experiment(plan.name).parent.glob("*"))
         terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
-        if config.tracking.warning not in _said:
-            _said.add(config.tracking.warning)
-            terminal.warn(config.tracking.warning)
+        warning = store_passed_over(config)
+        if warning is not None and warning not in _said:
+            _said.add(warning)
+            terminal.warn(warning)
         if job is not None:
             return _follow(job, terminal, waits=waits)
         try:

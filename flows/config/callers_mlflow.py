@@ -20,21 +20,16 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorumlab.flows.config.sweeps import key_of
-from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import WITH_PASSWORD, CallersPlace
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.client import load_mlflow, tracking_address
+from quorumlab.tasks.mlflow.client import load_mlflow
 
 SQLITE = "sqlite:///"
-PASSED_OVER = (
-    "The results go to the workspace's own MLflow, and not to {store}, which you have chosen for MLflow. "
-    "To publish there, pass tracking=mlflow_caller. To keep it as it is, pass tracking=mlflow_local."
-)
 
 
 def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:
-    """Return a configuration that has the caller's choices, or a warning if its default passes over them."""
+    """Return a configuration that has the caller's choices, or the store that its default passes over."""
     tracking = config.tracking
     changes: dict[str, object] = {}
     if tracking.kind == "mlflow_caller":
@@ -42,9 +37,7 @@ def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> E
         # A password stays in the variable, where `tracking_address` finds it.
         changes = {"uri": None if WITH_PASSWORD.search(store) else store, "caller": _chosen_place()}
     elif tracking.kind == "mlflow_local" and "tracking" not in map(key_of, overrides):
-        chosen = _chosen_store()
-        if chosen and not _is_the_workspaces(chosen, config.workspace):
-            changes = {"warning": PASSED_OVER.format(store=without_logins(chosen))}
+        changes = {"passed_over": without_logins(_chosen_store() or "")}
     return config.model_copy(update={"tracking": tracking.model_copy(update=changes)})
 
 
@@ -78,9 +71,3 @@ def _absolute(address: str) -> str:
         return SQLITE + str(Path(address.removeprefix(SQLITE)).absolute())
     is_folder = ":" not in address and address != "databricks"
     return str(Path(address).absolute()) if is_folder else address
-
-
-def _is_the_workspaces(address: str, workspace: Path) -> bool:
-    folder = workspace.expanduser().absolute()
-    own = tracking_address(TrackingConfig(), folder), address_of(folder, MLFLOW)
-    return address.replace("//localhost:", "//127.0.0.1:").rstrip("/") in own

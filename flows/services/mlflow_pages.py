@@ -1,4 +1,4 @@
-"""Links to the pages of an experiment in MLflow."""
+"""Tell users where an experiment is in MLflow."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.text.messages import without_logins
@@ -104,6 +105,20 @@ def live_link(session: Session) -> str | None:
         return f"{page}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
     wanted = quote(runs_filter(session.name, None))
     return f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&searchFilter={wanted}"
+
+
+def store_passed_over(config: ExperimentConfig) -> str | None:
+    """Return a warning if the caller has chosen a store, and it is not the workspace's that is used."""
+    store, workspace = config.tracking.passed_over, config.workspace.expanduser().absolute()
+    if not store:
+        return None
+    own = tracking_address(config.tracking, workspace), address_of(workspace, MLFLOW)
+    if store.replace("//localhost:", "//127.0.0.1:").rstrip("/") in own:
+        return None
+    return (
+        f"The results go to the workspace's own MLflow, and not to {store}, which you have chosen. "
+        "To publish there, pass tracking=mlflow_caller. To keep it as it is, pass tracking=mlflow_local."
+    )
 
 
 def _pages_of(server: str) -> str:

@@ -234,8 +234,8 @@ class TrackingConfig(Frozen):
         None, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
     )
     """With `mlflow_caller`, the caller's experiment and run. Filled in automatically."""
-    warning: str = Field("", exclude=True, json_schema_extra={"readOnly": True})
-    """Says that the default has passed over the caller's store. It is not stored."""
+    passed_over: str = Field("", exclude=True, json_schema_extra={"readOnly": True})
+    """The caller's store, if the default is used in its place. It is not stored."""
 
     @field_validator("uri")
     @classmethod

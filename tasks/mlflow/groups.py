@@ -44,10 +44,9 @@ def provide_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) 
 
 def existing_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str | None:
     """Return the id of the group that has an experiment's runs, unless it is gone."""
+    found = client.get_experiment_by_name(_name_in(client, tracking, owner))
     if (number := _callers_id(client, tracking)) is not None:
         found = client.get_experiment(number)
-    else:
-        found = client.get_experiment_by_name(_name_in(client, tracking, owner))
     return str(found.experiment_id) if found and found.lifecycle_stage == "active" else None
 
 

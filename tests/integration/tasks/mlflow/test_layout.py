@@ -48,7 +48,7 @@ def store(folder, database, monkeypatch):
     """Return a client of a store that the program has chosen, as for its own runs."""
     monkeypatch.setattr(fluent, "_active_experiment_id", None)
     monkeypatch.setattr("mlflow.tracking._tracking_service.utils._tracking_uri", None)
-    monkeypatch.setattr("quorumlab.flows.commands.run._said", {""})
+    monkeypatch.setattr("quorumlab.flows.commands.run._said", set())
     shutil.copy(database, "ours.db")
     with own_environment():
         mlflow.set_tracking_uri("sqlite:///ours.db")
