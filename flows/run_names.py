@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import prefect
 from coolname.data import config as word_lists
@@ -71,7 +72,7 @@ def is_generated(name: str) -> bool:
 
 
 def _server_words(kind: str) -> set[str]:
-    entry = word_lists[kind]
+    entry: Any = word_lists[kind]
     return set(entry.get("words", ())).union(*map(_server_words, entry.get("lists", ())))
 
 

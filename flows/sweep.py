@@ -113,7 +113,7 @@ def sweep(
         name: An experiment to repeat or extend. If empty, the Run Name names a new one.
         study: Preset experiment. Its points are combined with the lists below.
         profile: Resource preset for your machine.
-        model: Model to simulate: the built-in network, or one registered in `conf/model`.
+        model: Model to simulate: the built-in network, or one registered in conf/model.
         parameters: Parameter values for a registered model, such as {"masks": [true, false]}.
         detectors: Anomaly detectors that the nodes use.
         topologies: Shapes of the network.

@@ -30,6 +30,9 @@ ENDS = {f"prefect.flow-run.{end}" for end in ("Completed", "Failed", "Cancelled"
 @contextmanager
 def heartbeats() -> Iterator[None]:
     """Tell the server that the current flow run is alive while the block lasts."""
+    if flow_run.id is None:  # `flow.fn` is called, and an event would start a server of Prefect's
+        yield
+        return
     resource = {"prefect.resource.id": f"prefect.flow-run.{flow_run.id}"}
     ended = threading.Event()
 

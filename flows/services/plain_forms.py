@@ -83,7 +83,9 @@ def _plain(field: Schema) -> Schema:
     kinds = [kind for kind in field["anyOf"] if kind != NULL]
     kinds.sort(key=lambda kind: kind.get("type") == "boolean")  # a switch is never empty
     plain = {key: value for key, value in field.items() if key not in ("anyOf", "default")}
-    first = kinds[0]
+    first: Schema = kinds[0]
     if len(kinds) == 1 and first.get("type") in BOXES and not {"enum", "const"} & first.keys():
         return first | plain
-    return plain | {"anyOf": [*kinds, NULL]}
+    if len(kinds) == 1 and "enum" in first:
+        kinds = [first | {"title": "choose"}]
+    return plain | {"anyOf": [*kinds, NULL | {"title": "not set"}]}

@@ -37,6 +37,8 @@ MIN_LINE_SECONDS, MAX_LINE_SECONDS = 10.0, 600.0
 """The shortest and the longest time between two lines about the progress in the log."""
 MAX_ROWS = 50
 """Rows of a table in the answer."""
+TOO_WIDE = ("in words", "variance saved")
+"""Columns of the verdicts for which the answer has no room."""
 MAX_EXECUTING = 20
 
 
@@ -106,13 +108,13 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     """
     name, counts, warnings = outcome.name, outcome.counts, outcome.warnings[:MAX_SENTENCES]
     count = f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
-    description = f"{name}: {count}"
+    headline = count
     if (answer := outcome.answer) is not None:
         lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
         log.info("%s", "\n".join([answer.heading, *lines]))
-        description = f"{name}: {for_markdown(next(iter(answer.texts), 'the answer'))}"
+        headline = for_markdown(next(iter(answer.texts), count))
         best = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
-        keep_for_programs("best", best, description)
+        keep_for_programs("best", best, f"{name}: {headline}")
     found = findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome))
     if warnings:
         text = "\n".join(["# Warnings", *(f"- {for_markdown(each)}" for each in warnings)])
@@ -133,7 +135,7 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         keep_for_programs(key, json.dumps(rows), f"{name}: {title}")
         parts += [f"### {title[:1].upper()}{title[1:]}", _as_table(rows[:MAX_ROWS])]
         parts += _left_out(len(rows) - MAX_ROWS)
-    show_answer("\n\n".join(filter(None, parts)), description)
+    show_answer("\n\n".join(filter(None, parts)), f"**Answer:** {headline}")
 
 
 def inline_figure(outcome: Outcome) -> str:
@@ -168,7 +170,9 @@ def _left_out(n_rows: int) -> list[str]:
 def _as_table(rows: list[dict[str, str]]) -> str:
     if not rows:
         return ""
-    lines = [map(for_markdown, rows[0]), ["---"] * len(rows[0]), *(row.values() for row in rows)]
+    heads = [head for head in rows[0] if head not in TOO_WIDE]
+    lines = [map(for_markdown, heads), ["---"] * len(heads)]
+    lines += [[row[head] for head in heads] for row in rows]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
 
 

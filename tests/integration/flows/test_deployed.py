@@ -10,15 +10,21 @@ import pytest
 import yaml
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.filters import ArtifactFilter, ArtifactFilterKey
+from prefect.client.schemas.sorting import FlowRunSort
 from prefect.exceptions import ParameterTypeError
+from prefect.flow_engine import run_flow
 from prefect.schedules import Cron
+from prefect.states import AwaitingRetry
 from prefect.utilities.importtools import import_object
+from prefect.utilities.schema_tools import validate
 from sqlalchemy import text
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.search_path import CONF
 from quorumlab.flows.maintenance import benchmark, canary, reconcile
-from quorumlab.flows.sweep import compare, sweep
+from quorumlab.flows.prefect_flow import experiment
+from quorumlab.flows.services.plain_forms import plain_form
+from quorumlab.flows.sweep import compare, quickstart, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from tests.support.docs.pages import ROOT
@@ -48,6 +54,21 @@ def artifact(key: str) -> str:
     with get_client(sync_client=True) as client:
         found = client.read_artifacts(artifact_filter=wanted)
     return str(max(found, key=lambda each: each.created).data)
+
+
+def flow_runs_of(workspace: Path) -> list[Any]:
+    """Return the flow runs with a workspace's label, the oldest first."""
+    with get_client(sync_client=True) as client:
+        runs = client.read_flow_runs(sort=FlowRunSort.START_TIME_DESC)
+    mark = json.loads((workspace / "identity.json").read_text())["identity"]["id"]
+    return [run for run in reversed(runs) if run.labels.get("quorumlab.workspace") == mark]
+
+
+def listed_artifacts(run: Any) -> list[Any]:
+    """Return the artifacts that the page of a flow run asks for."""
+    wanted = ArtifactFilter(flow_run_id={"any_": [run.id]}, type={"not_any_": ["result"]})
+    with get_client(sync_client=True) as client:
+        return client.read_artifacts(artifact_filter=wanted)
 
 
 def change(workspace: Path, statement: str) -> None:
@@ -117,6 +138,60 @@ def test_sweep_shows_its_results(workspace, monkeypatch):
     assert "triggered" in artifact("summary")
     for key in ("results", "verdicts"):
         assert "0.25" in artifact(key)
+    (run,) = flow_runs_of(workspace)
+    assert run.labels["quorumlab.experiment"] == "triggered"
+    (answer,) = listed_artifacts(run)
+    assert answer.key is None
+    assert answer.data.startswith("# triggered\n\n4 of 4 runs finished")
+    assert "| verdict | point |" in answer.data
+
+
+@pytest.mark.nightly
+def test_run_name_names_a_new_experiment_and_a_retry_continues_it(workspace, monkeypatch):
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", "tracking=off output.plots=false validation=off")
+    named = sweep.with_options(flow_run_name="Größe: 8/9")
+    named(**TINY)
+    named(**TINY | {"nodes": [9]}, shares_of_liars=[0.25], adversaries=["poisoner"])
+    first, second = flow_runs_of(workspace)
+    assert [run.labels["quorumlab.experiment"] for run in (first, second)] == [
+        "Gro-e-8-9",
+        "Gro-e-8-9-2",
+    ]
+    with get_client(sync_client=True) as client:
+        client.set_flow_run_state(first.id, AwaitingRetry(), force=True)
+        run_flow(sweep, client.read_flow_run(first.id), TINY)
+        assert client.read_flow_run(first.id).run_count == 2
+    with opened(workspace) as (_, ledger):
+        assert {each.name for each in ledger.experiments()} == {"Gro-e-8-9", "Gro-e-8-9-2"}
+        assert ledger.runs_of("Gro-e-8-9-2")[0].config["adversary"]["share"] == 0.25
+    (answer,) = listed_artifacts(first)
+    assert "2 reused" in answer.data
+
+
+def test_flow_run_without_an_experiment_has_the_label_of_its_workspace(workspace):
+    workspace.mkdir()
+    reconcile()
+    assert len(flow_runs_of(workspace)) == 1
+
+
+@pytest.mark.parametrize("flow", [sweep, quickstart, compare, benchmark], ids=lambda f: f.name)
+def test_plain_form_starts_empty_and_takes_what_the_signature_takes(flow):
+    released = flow.parameters.model_dump_for_openapi()
+    plain = plain_form(released, f"{flow.fn.__module__}.{flow.fn.__name__}")
+    assert "shares_of_liars" not in plain["properties"]
+    for field in plain["properties"].values():
+        assert field["description"]
+        assert field.get("default", "") is not None
+    defaults = {n: f.get("default", REQUIRED.get(n)) for n, f in released["properties"].items()}
+    assert validate(defaults, plain) == []
+
+
+def test_plain_form_of_a_whole_configuration_still_takes_and_checks_it():
+    plain = plain_form(experiment.parameters.model_dump_for_openapi(), "any")
+    config = compose_experiment([])[0].model_dump(mode="json")
+    assert validate({"config": config, "points": []}, plain) == []
+    config["experiment"]["until"] = "never"
+    assert validate({"config": config, "points": []}, plain) != []
 
 
 @pytest.mark.nightly

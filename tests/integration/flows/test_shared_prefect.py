@@ -6,10 +6,11 @@ from unittest.mock import patch
 
 import psutil
 import pytest
+from prefect import Flow
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.actions import WorkPoolCreate
 from prefect.client.schemas.filters import FlowRunFilter
-from prefect.states import Late, Running
+from prefect.states import Cancelled, Late, Running
 from rich.console import Console
 from typer import BadParameter
 
@@ -23,6 +24,8 @@ from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.folders.workspace_identity import provide_identity
+from quorumlab.tasks.prefect.flow_run_states import open_records, was_cancelled
 from tests.support.commands.inline import QUICK
 from tests.support.commands.program import call_prefect
 from tests.support.commands.warm import run_process
@@ -68,6 +71,24 @@ def test_reconcile_corrects_only_its_own_flow_runs(client, prefect_api, tmp_path
     assert corrected(elsewhere) == runs
 
 
+def test_reconcile_knows_the_experiment_of_a_form_and_leaves_a_night_its_verdict(client, tmp_path):
+    def running(name, **labels):
+        labels = {f"quorumlab.{key}": value for key, value in labels.items()}
+        labels["quorumlab.workspace"] = provide_identity(tmp_path).id
+        form = Flow(lambda name: None, name=name)
+        run = client.create_flow_run(form, parameters={"name": ""}, state=Running())
+        client.update_flow_run_labels(run.id, labels)
+        return run.id
+
+    form = running("model", experiment="evening")
+    running("study", experiment="judged-now", experiment_is_done=True)
+    running("sweep")
+    (record,) = open_records(tmp_path)
+    assert (record.ids, record.parameters) == ((form,), {"name": "evening"})
+    client.set_flow_run_state(form, Cancelled(), force=True)
+    assert was_cancelled(tmp_path, "evening", lambda described: described.get("name"))
+
+
 def test_crash_detection_of_a_colleague_goes_on(client):
     register_crash_detection()
     (before,) = client.read_automations_by_name(AUTOMATION)
@@ -105,6 +126,10 @@ def test_without_a_project_the_form_of_sweeps_is_linked_and_checks_its_values(
         assert done.returncode == 0, done.stdout + done.stderr
         assert lost_in_deployments(post, "no project") == []
         form = client.read_deployment_by_name("sweep/sweep")
+        assert "shares_of_liars" not in form.parameter_openapi_schema["properties"]
+        released = {"shares_of_liars": [0.2], "name": None, "steps": None, "study": None}
+        url = f"deployments/{form.id}/create_flow_run"
+        assert post(url, {"parameters": released}).status_code == 201
         assert form.global_concurrency_limit.limit == 4
         process = psutil.Process()
         own = Service(PREFECT, process.pid, start_time(process), prefect_api, "", "")

@@ -1,17 +1,20 @@
-"""Prefect's pages: the form of a deployment, and the artifacts of a flow run."""
+"""Prefect's pages as the address of `up` opens them: the form of a deployment, and a flow run."""
 
 from __future__ import annotations
+
+import re
 
 from playwright.sync_api import Locator, Page, expect
 
 
 def log_in(page: Page, address: str, password: str) -> None:
-    """Open the deployments, and give the password that Prefect asks for."""
-    page.goto(f"{address}/deployments")
+    """Open Prefect, give the password that it asks for, and go to the deployments."""
+    page.goto(address)
     page.get_by_placeholder("admin:pass").fill(password)
+    assert not page.get_by_text("Authentication failed").count()
     page.get_by_role("button", name="Login").click()
-    expect(page).to_have_url(f"{address}/deployments")
-    page.reload()  # removes the error messages that Prefect shows before a login
+    page.get_by_role("link", name="Deployments", exact=True).click()
+    expect(page).to_have_url(re.compile("/v2/deployments"))
 
 
 class Form:
@@ -22,20 +25,18 @@ class Form:
         self._page = page
         page.get_by_role("link", name=deployment, exact=True).first.click()
         page.get_by_role("button", name="Run", exact=True).click()
-        page.get_by_role("button", name="Custom run").click()
+        page.get_by_role("menuitem", name="Custom run").click()
         expect(page.get_by_role("button", name="Submit")).to_be_enabled()
+        self.run_name = page.get_by_role("textbox", name="Run Name")
 
     def field(self, name: str) -> Locator:
         """Return a parameter with its help and its value."""
         label = self._page.get_by_text(f"{name} (Optional)", exact=True)
-        return self._page.locator(".p-label").filter(has=label).last
+        return self._page.locator("div.group").filter(has=label).last
 
     def write(self, name: str, value: str | int) -> None:
-        """Set a parameter that is None."""
-        kind = "int" if isinstance(value, int) else "str"
-        self.field(name).get_by_role("button", name=kind, exact=True).click()
-        role = "spinbutton" if kind == "int" else "textbox"
-        self.field(name).get_by_role(role).fill(str(value))
+        """Type into the box of a parameter."""
+        self._page.get_by_label(f"{name} (Optional)", exact=True).fill(str(value))
 
     def add(self, name: str, *values: float) -> None:
         """Add numbers to a list."""
@@ -45,23 +46,20 @@ class Form:
             self.field(name).get_by_role("button", name="Add item").click()
             numbers.nth(n_before).fill(str(value))
 
+    def sweep(self, name: str, *values: float) -> None:
+        """Give a model's parameter a list of numbers."""
+        self.field(name).get_by_role("tab", name="list", exact=True).click()
+        self.add(name, *values)
+
     def change_last(self, name: str, value: float) -> None:
-        """Replace the last number of a list, and wait until the form has validated it."""
-        with self._page.expect_response(lambda answer: answer.url.endswith("/schemas/validate")):
-            self.field(name).get_by_role("spinbutton").last.fill(str(value))
+        """Replace the last number of a list."""
+        self.field(name).get_by_role("spinbutton").last.fill(str(value))
 
-    def open_choices(self, name: str) -> None:
-        """Show the options of a parameter."""
-        self.field(name).locator(".p-select-button__icon").click()
-        expect(self._page.get_by_role("option").first).to_be_visible()
-
-    def choose(self, value: str) -> None:
-        """Choose an option, and close the list."""
+    def choose(self, name: str, value: str) -> None:
+        """Choose an option of a parameter, and close the list."""
+        self.field(name).get_by_role("button", name="Select").click()
         self._page.get_by_role("option", name=value, exact=True).click()
-
-    def close_choices(self) -> None:
-        """Click beside the options."""
-        self._page.get_by_role("heading", name="Parameters").click()
+        self._page.keyboard.press("Escape")
         expect(self._page.get_by_role("option")).to_have_count(0)
 
     def submit(self) -> None:
@@ -78,11 +76,12 @@ class Form:
 
 def artifacts_of(page: Page) -> Locator:
     """Return the artifacts on the page of a flow run."""
-    page.get_by_role("tablist").get_by_text("Artifacts", exact=True).click()
-    return page.get_by_role("tabpanel", name="Artifacts").get_by_role("link")
+    page.get_by_role("tab", name="Artifacts").click()
+    return page.get_by_test_id("flow-run-artifacts-grid").get_by_role("link")
 
 
-def open_artifact(page: Page, key: str) -> None:
-    """Open an artifact from the page of its flow run."""
-    artifacts_of(page).filter(has_text=key).click()
-    expect(page.get_by_role("button", name="Show raw data")).to_be_visible()
+def open_answer(page: Page) -> None:
+    """Open the only artifact from the page of its flow run, with one click."""
+    expect(artifacts_of(page)).to_have_count(1)
+    artifacts_of(page).click()
+    expect(page).to_have_url(re.compile("/artifacts/artifact/"))

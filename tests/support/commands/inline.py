@@ -51,7 +51,7 @@ def own_environment() -> Iterator[None]:
     prefixes = ("PREFECT_", "MLFLOW_", "OTEL_", "QUORUMLAB_")
     before = dict(os.environ)
     for name in before:
-        if name.startswith(prefixes) and name != "QUORUMLAB_DATA":
+        if name.startswith(prefixes) and name not in ("QUORUMLAB_DATA", "QUORUMLAB_SCREENSHOTS"):
             del os.environ[name]
     try:
         yield

@@ -1,5 +1,6 @@
 """A project that `quorumlab init` has made, with quorumlab installed from its wheel."""
 
+import os
 import subprocess
 
 import pytest
@@ -49,8 +50,9 @@ def services(project):
 def services_of(project):
     """Yield a project's services between `up` and `down`, which must stop all of them."""
     project.environment["OF_SERVICE"] = "up"
+    has_plots = bool(os.environ.get("QUORUMLAB_SCREENSHOTS"))
     project.environment["QUORUMLAB_OVERRIDES"] = (
-        "output.plots=false validation=off executor.num_cpus=1"
+        f"output.plots={has_plots} validation=off executor.num_cpus=1"
     )
     for program in serve(project):
         services = Services(program, ())

@@ -17,7 +17,7 @@ from mlflow import MlflowClient
 from playwright.sync_api import expect
 
 from tests.support.browser.dashboard_pages import Dashboard
-from tests.support.browser.prefect_pages import Form, log_in, open_artifact
+from tests.support.browser.prefect_pages import Form, artifacts_of, log_in, open_answer
 from tests.support.commands.program import PATIENCE_SECONDS
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of
 from tests.support.services.workspace_services import ENDS
@@ -52,20 +52,21 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     log_in(page, prefect, ":".join(services.password))
     form = Form(page, "fishery")
     expect(form.field("boats").get_by_role("spinbutton")).to_have_value("20")
-    form.field("quota").get_by_role("button", name="list", exact=True).click()
-    form.add("quota", 10, 4)
-    form.field("boats").evaluate("element => element.scrollIntoView()")
+    form.run_name.fill("Two quotas")
+    form.sweep("quota", 10, 4)
     picture("model_form")
-    form.field("name").get_by_role("textbox").fill("from-form")
     flow_run = form.start()
     page.goto("about:blank")  # Prefect's page would keep a processor busy
     assert ended(services, {"id": {"any_": [flow_run]}})["state_name"] == "Completed"
-    page.goto(f"{prefect}/runs/flow-run/{flow_run}")
-    open_artifact(page, "summary")
+    page.goto(f"{prefect}/v2/runs/flow-run/{flow_run}")
+    expect(artifacts_of(page)).to_contain_text("Answer")
+    picture("flow_run")
+    open_answer(page)
     expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
+    picture("answer")
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
-    page.goto(f"{dashboard.address}/?experiment=from-form")
+    page.goto(f"{dashboard.address}/?experiment=Two-quotas")
     expect(dashboard.tile("Runs finished")).to_contain_text("10")
     assert dashboard.foreign == []
     deployments = {
@@ -74,11 +75,14 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     assert len(deployments) <= 10, "they fit Prefect's first page"
     link = page.get_by_role("link", name="New experiment").get_attribute("href")
     assert link.endswith(f"/{deployments['fishery']}/run")
-    name = services.ask("GET", f"flow_runs/{flow_run}").json()["name"]
-    assert "from-form: finished" in run(services.program, "status", name)
+    assert "Two-quotas: finished" in run(services.program, "status", "Two quotas")
     post = partial(services.ask, "POST")
     assert lost_in_deployments(post, "project") == []
     assert lost_in_flow_run(post, flow_run, "form") == []
+    assert (
+        post("flow_runs/count", {"flow_runs": {"parent_flow_run_id": {"any_": [flow_run]}}}).json()
+        == 0
+    )
 
 
 def test_schedule_names_the_changed_file_and_what_got_worse(project, services):

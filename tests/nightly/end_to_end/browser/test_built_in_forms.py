@@ -1,6 +1,6 @@
 """The wheel in an empty environment and folder: the quick start, `up`, a form, `down`.
 
-With QUORUMLAB_SCREENSHOTS=1 it takes the pictures of docs/guides/services.md.
+With QUORUMLAB_SCREENSHOTS=1 it takes a picture of docs/guides/services.md.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from playwright.sync_api import Page, expect
 from quorumlab.flows.services.processes import DASHBOARD, PREFECT, address_of, password_of
 from tests.support.browser.dashboard_pages import TITLES, Dashboard
 from tests.support.browser.fixtures import serve
-from tests.support.browser.prefect_pages import Form, artifacts_of, log_in, open_artifact
+from tests.support.browser.prefect_pages import Form, log_in, open_answer
 from tests.support.commands.installed import install
 from tests.support.commands.program import Program
 
@@ -54,45 +54,33 @@ def test_sweep_from_a_form_to_its_results(services: Program, page: Page, picture
     expect(page.get_by_role("link", name="quickstart", exact=True).first).to_be_visible()
     picture("deployments")
     form = Form(page, "sweep")
-    fill_in(form, page, picture)
+    fill_in(form, page)
     form.submit()
-    expect(form.field("adversary_shares")).to_contain_text("1.5 is greater than the maximum")
-    form.field("adversaries").evaluate("element => element.scrollIntoView()")
-    picture("refused")
+    expect(form.field("adversary_shares").locator("input:out-of-range")).to_have_value("1.5")
     form.change_last("adversary_shares", 0.2)
     form.change_last("nodes", 20)
-    page.goto(f"{prefect}/runs/flow-run/{form.start()}")
+    page.goto(f"{prefect}/v2/runs/flow-run/{form.start()}")
     expect(page.get_by_text("Completed", exact=True).first).to_be_visible()
-    expect(artifacts_of(page).filter(has_text="summary")).to_be_visible()
-    picture("completed")
-    open_artifact(page, "results")
+    open_answer(page)
+    expect(page.get_by_role("img", name="The answer as a chart")).to_be_visible()
     row = page.get_by_role("row").filter(has=page.get_by_text("f1", exact=True))
     expect(row.get_by_text(re.compile(r"^0\.\d{3} ± 0\.\d{3}$"))).to_have_count(2)
-    picture("results")
-    page.go_back()
-    open_artifact(page, "summary")
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
-    picture("summary")
     runs = f"SELECT count(*) FROM experimentrun WHERE experiment = '{NAME}'"
     assert services.query(runs) == [(6,)]
 
 
-def fill_in(form: Form, page: Page, picture: Picture) -> None:
+def fill_in(form: Form, page: Page) -> None:
     """Ask for a small sweep, with a share and a size that are too large."""
-    page.get_by_role("textbox").first.fill(NAME)  # of the flow run
-    form.write("name", NAME)
-    picture("form")
-    form.open_choices("adversaries")
-    form.choose("poisoner")
-    picture("choices")
-    form.close_choices()
+    expect(page.get_by_text("Property is type")).to_have_count(0)
+    expect(form.field("shares_of_liars")).to_have_count(0)
+    form.run_name.fill(NAME)
+    form.choose("adversaries", "poisoner")
     form.add("adversary_shares", 0.1, 1.5)
     form.add("nodes", 10_001)
     form.write("steps", 40)
     form.write("replicates", 3)
-    form.field("executor").get_by_role("button", name="str", exact=True).click()
-    form.open_choices("executor")
-    form.choose("inline")
+    form.choose("executor", "inline")
 
 
 def test_dashboard_shows_the_workspace(services: Program, page: Page) -> None:
