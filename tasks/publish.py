@@ -14,7 +14,8 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.runs.run_row import ENDED, State
-from quorumlab.tasks.mlflow.client import patiently
+from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.tasks.mlflow.client import SQLITE, patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment
@@ -59,11 +60,21 @@ def publish(
             runs = _by_label(session, outcome, _publish(session, outcome, made, publisher))
             session.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
             add_mlflow_runs(session.folder, runs)
+            _note_store(session)
             made.note()
     except ServiceUnavailable as error:
         session.warn(str(error))
         return outcome
     return replace(outcome, publication=Publication(runs))
+
+
+def _note_store(session: Session) -> None:
+    """Keep a database of MLflow that lies in the project out of the model's later versions."""
+    address = session.config.tracking.uri or ""
+    if address.startswith(SQLITE):
+        note_own_files(
+            session.workspace.folder, [Path(address.removeprefix(SQLITE))], is_growing=True
+        )
 
 
 def _is_due(outcome: Outcome) -> bool:

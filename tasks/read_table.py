@@ -153,7 +153,6 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
     import pandas as pd
 
     from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
-    from quorumlab.tasks.mlflow.additions import lasting_metrics
     from quorumlab.tasks.mlflow.completion import is_live
 
     runs = [
@@ -162,19 +161,32 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
         if run.data.tags.get("quorumlab.kind") not in ("experiment", "superseded")
         and not is_live(run)
     ]
+    values = list(map(_values_of, runs))
     rows = [
         {
             "Run ID": run.info.run_id,
             "Status": run.info.status,
             "Start Time": run.info.start_time,
             "Parent Run ID": run.data.tags.get("mlflow.parentRunId"),
-            **run.data.params,
-            **lasting_metrics(run),
+            **params,
+            **metrics,
         }
-        for run in runs
+        for run, (params, metrics) in zip(runs, values, strict=True)
     ]
-    settings = {key for run in runs for key in run.data.params.keys() - run.data.metrics.keys()}
+    settings = {key for params, metrics in values for key in params.keys() - metrics.keys()}
     return replace(cells_of_frame(pd.DataFrame(rows)), settings=tuple(sorted(settings)))
+
+
+def _values_of(run: Any) -> tuple[dict[str, str], dict[str, float]]:
+    """Return the parameters and metrics of a run, without what quorumlab adds for MLflow's pages."""
+    from quorumlab.tasks.mlflow.additions import lasting_metrics
+    from quorumlab.tasks.mlflow.names import RESULT, published_settings
+
+    metrics = lasting_metrics(run)
+    if "quorumlab.kind" not in run.data.tags:
+        return run.data.params, metrics
+    results = {key: value for key, value in metrics.items() if not key.startswith(RESULT)}
+    return published_settings(run.data.params, run.data.tags), results
 
 
 def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:

@@ -61,6 +61,7 @@ from quorumlab.tasks.execution.deliver_outputs import deliver_pending, deliverin
 from quorumlab.tasks.history.generated_names import generated_names, named_apart, with_name
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.groups import expect_callers_place
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
@@ -328,6 +329,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     plan = plan_experiment(config, points)
     if config.tracking.kind != "off":
         tracking_address(config.tracking, config.workspace)
+        expect_callers_place(config.tracking, config.workspace)
     finished: set[str] = set()
     if Workspace(config.workspace.expanduser().absolute()).has_ledger:
         with opened(config.workspace) as (_, ledger):

@@ -23,9 +23,7 @@ from quorumlab.flows.config.sweeps import key_of
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import WITH_PASSWORD, CallersPlace
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.mlflow.client import load_mlflow
-
-SQLITE = "sqlite:///"
+from quorumlab.tasks.mlflow.client import SQLITE, load_mlflow
 
 
 def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:

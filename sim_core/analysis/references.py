@@ -52,7 +52,9 @@ def held_after(
     }
     for c in found.comparisons:
         was = found.partners[c.point]
-        if c.meaning.better == Direction.NEITHER or _is_same(c, found) or _is_gain(c, alpha):
+        # A few of the same runs would be a poorer reference than all of them.
+        is_whole = _is_same(c, found) and (c.point, c.metric) not in found.fewer
+        if c.meaning.better == Direction.NEITHER or is_whole or _is_gain(c, alpha):
             references.pop((c.point, c.metric), None)
         elif (c.point, c.metric) not in references:
             first = Held(point=was, metric=c.metric, night=last_night, point_there=was)

@@ -76,6 +76,8 @@ class Regression:
     """The metrics that outcomes stand for, such as the last value of a cycle, and unused candidates."""
     repeated: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
+    fewer: frozenset[tuple[str, str]] = frozenset()
+    """Those that have fewer runs than they had."""
 
     @property
     def of_outcomes(self) -> Regression:
@@ -193,6 +195,11 @@ def compare_versions(
         outcomes=meanings.outcomes,
         others=others,
         repeated=_repeated(pairs, comparisons),
+        fewer=frozenset(
+            (c.point, c.metric)
+            for c in comparisons
+            if len(pairs[c.point].now) < len(pairs[c.point].earlier(c.metric))
+        ),
     )
 
 

@@ -93,7 +93,7 @@ def _verdict(
     if is_repeat and not of_deleted and _has_same_evidence(ledger, last, config):
         # Testing the same runs a second time would be a second chance of a false alarm.
         kept = {"held": last.held, "undecided": last.undecided}
-        advice = _how_to_know(last.undecided, last.replicates_needed, last.held)
+        advice = _how_to_know(ledger, last.undecided, last.replicates_needed, last.held)
         return (
             found
             | kept
@@ -107,7 +107,7 @@ def _verdict(
     names = tuple(f"{c.metric} of {c.point}" for c in open_results)
     n_needed = replicates_to_know(open_results, question.alpha)
     notes = [
-        *_how_to_know(names, n_needed, staying),
+        *_how_to_know(ledger, names, n_needed, staying),
         *_where_losses_began(changes, staying, last.name, name),
         *of_deleted,
         *warnings,
@@ -162,7 +162,9 @@ def _has_same_evidence(ledger: Ledger, last: Night, config: ExperimentConfig) ->
     return all(find_experiment(ledger, name).updated_at <= last.decided_at for name in names)
 
 
-def _how_to_know(results: Sequence[str], n_needed: int | None, held: Sequence[Held]) -> list[str]:
+def _how_to_know(
+    ledger: Ledger, results: Sequence[str], n_needed: int | None, held: Sequence[Held]
+) -> list[str]:
     """Return the advice for undecided results. Runs are compared in pairs, so both sides need more."""
     wanted = set(results)
     nights = dict.fromkeys(
@@ -171,7 +173,11 @@ def _how_to_know(results: Sequence[str], n_needed: int | None, held: Sequence[He
     if not nights:
         return []
     setting = f"experiment.replicates={n_needed or 'N'}"
-    commands = listed([f"quorumlab resume {night} {setting}" for night in nights])
+    sizes = {n: readable_config(find_experiment(ledger, n)).experiment.replicates for n in nights}
+    short = [night for night in nights if n_needed is None or sizes[night] < n_needed]
+    if not short:
+        return [f"To know, set {setting} in the study"]
+    commands = listed([f"quorumlab resume {night} {setting}" for night in short])
     more = "" if n_needed else ", with a larger N,"
     return [
         f"To know, set {setting}{more} in the study, and give the reference as many: {commands}"

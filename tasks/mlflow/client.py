@@ -30,6 +30,7 @@ if TYPE_CHECKING:  # importing mlflow takes seconds
 
 RETRIES, PATIENT_RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES", "7"
 TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
+SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 CAUSES = {
     r"too many 429|error code 429|REQUEST_LIMIT_EXCEEDED": RATE_LIMIT,

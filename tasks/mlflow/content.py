@@ -38,7 +38,7 @@ from quorumlab.tasks.mlflow.curves import (
     mean_curves,
     system_metrics,
 )
-from quorumlab.tasks.mlflow.names import OWN, RESULT, first_result, settings_of
+from quorumlab.tasks.mlflow.names import OWN, RESULT, STARTED, first_result, settings_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
@@ -48,8 +48,6 @@ MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 WHOLE = "experiment"
 """The subject of the experiment's own run."""
-STARTED = "started"
-"""A parameter with the time at which the experiment began. It tells apart the points of two sweeps."""
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
 MAX_FRAMES, MAX_LINE = 3, 300

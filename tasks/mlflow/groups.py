@@ -5,20 +5,24 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from quorumlab.sim_core.compat.keys import FIRST_MODEL
 from quorumlab.sim_core.config.experiment import CallersPlace, TrackingConfig
+from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable
 from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.text.messages import shortened, shown
 from quorumlab.tasks.mlflow.additions import NAME
-from quorumlab.tasks.mlflow.client import find_experiment, search_runs
+from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, search_runs
 from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, KIND, Owner
 
@@ -33,6 +37,35 @@ ONLY_TRAINING = "workflowType=machine_learning"
 """Without it MLflow's menu is the one for language models."""
 MAX_COMPARED = 30
 """Points that a link shows side by side."""
+
+
+def expect_callers_place(tracking: TrackingConfig, workspace: Path) -> None:
+    """Check the run or experiment that the caller has chosen. If MLflow is away, publishing says so.
+
+    Raises:
+        ConfigurationError: it does not exist, or is deleted.
+    """
+    caller = tracking.caller or CallersPlace()
+    if caller == CallersPlace():
+        return
+    with suppress(ServiceUnavailable), mlflow_client(tracking, workspace) as client:
+        from mlflow.exceptions import MlflowException
+
+        try:
+            number, name = _callers_id(client, tracking), caller.experiment_name
+            found = client.get_experiment(number) if number else client.get_experiment_by_name(name)
+        except MlflowException as error:
+            if error.error_code not in ("RESOURCE_DOES_NOT_EXIST", "INVALID_PARAMETER_VALUE"):
+                raise
+            raise ConfigurationError(
+                f"tracking=mlflow_caller: {shortened(error.message, 200)}",
+                advice="Correct MLFLOW_RUN_ID or MLFLOW_EXPERIMENT_ID, or remove it",
+            ) from error
+        if found is not None and found.lifecycle_stage != "active":
+            raise ConfigurationError(
+                f"tracking=mlflow_caller: MLflow's experiment {shown(found.name)} is deleted",
+                advice="Restore it with `mlflow experiments restore`, or choose another",
+            )
 
 
 def provide_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str:

@@ -27,6 +27,11 @@ RESULT = "Result/"
 HASH = re.compile(r"[0-9a-f]{32,}")
 BOOKKEEPING = re.compile(r"model|seeding|corrections|indirect_libraries|classes\..*")
 """What quorumlab notes by itself about a user's model."""
+STARTED = "started"
+"""A parameter with the time at which the experiment began. It tells apart the points of two sweeps."""
+TAG = "quorumlab."
+OF_THE_RUN = ("content", "commit", "model_version", "run_key")
+"""Tags with a hash that is no setting."""
 UNSET = ("null", "", "[]", "{}")
 
 
@@ -59,9 +64,31 @@ def _sorted_out(
         if name.startswith(OWN):  # there, None is a value, and a hash may be one
             found.params[keys[name]] = text
         elif HASH.fullmatch(text) or is_bookkeeping:
-            found.tags[f"quorumlab.{keys[name]}"] = text
+            found.tags[TAG + keys[name]] = text
         elif text not in UNSET or name in swept:
             found.params[keys[name]] = text
+    return found
+
+
+def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
+    """Return the settings of a point from its run in MLflow, the same whichever release has written it.
+
+    >>> old = published_settings({"model": "external", "collect.file": "null", "seed": "1"}, {})
+    >>> old == published_settings({"started": "Jan 02", "seed": "1"}, {"quorumlab.model": "external"})
+    True
+    """
+    found = {
+        key: text
+        for key, text in params.items()
+        if key != STARTED and (key.startswith(OWN) or text not in UNSET)
+    }
+    for key, text in tags.items():
+        name = key.removeprefix(TAG)
+        is_setting = BOOKKEEPING.fullmatch(name) or (
+            HASH.fullmatch(text) and name not in OF_THE_RUN
+        )
+        if key.startswith(TAG) and is_setting:
+            found[name] = text
     return found
 
 

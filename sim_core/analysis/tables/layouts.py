@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from quorumlab.sim_core.analysis.tables.cells import folded
 from quorumlab.sim_core.metrics.names import RESOURCES
@@ -73,7 +73,7 @@ class Layout:
     """Columns that are neither settings nor metrics."""
     point: str = ""
     """The column that names the point, whatever its settings."""
-    settings_prefix: str = ""
+    settings_prefix: str | tuple[str, ...] = ""
     settings_between: tuple[str, str] | None = None
     settings_after: str = ""
     """The settings follow this column, and the metrics follow them without a mark."""
@@ -87,6 +87,15 @@ class Layout:
     """Why the layout cannot be compared, and what to save instead."""
 
 
+MLFLOW = Layout(
+    "MLflow's runs",
+    marks=("run_id", "status", "start_time"),
+    run="run_id",
+    ignored=r"duration|name|source_(type|name)|user|artifact_uri|mlflow\..*",
+    settings_prefix="params.",
+    has_optional_settings=True,
+    has_parents=True,
+)
 LAYOUTS = (
     Layout(
         "quorumlab's runs",
@@ -133,15 +142,13 @@ LAYOUTS = (
         scores="(mean_)?(test|train)_.*",
         has_optional_settings=True,
     ),
-    Layout(
-        "MLflow's runs",
-        marks=("run_id", "status", "start_time"),
-        run="run_id",
-        ignored=r"duration|name|source_(type|name)|user|artifact_uri|mlflow\..*",
-        settings_prefix="params.",
-        has_optional_settings=True,
-        has_parents=True,
+    replace(
+        MLFLOW,  # as quorumlab has published them, with two names that only MLflow's pages need
+        marks=(*MLFLOW.marks, r"(tags\.)?quorumlab\.kind"),
+        ignored=rf"{MLFLOW.ignored}|(params\.)?started|(metrics\.)?result/.*",
+        settings_prefix=("params.", "tags.quorumlab.code"),
     ),
+    MLFLOW,
     Layout(
         "a chart of W&B",
         marks=(".+_step_min", ".+_step_max"),

@@ -89,3 +89,20 @@ def test_undecided_night_moves_no_reference_and_its_advice_decides_it():
     do(*unknown.notes[0].partition(": quorumlab ")[2].split())
     known = night("d", 110, noise=12, replicates=unknown.replicates_needed)
     assert (known.status, known.undecided) == ("worse", ())
+
+
+def test_night_with_fewer_replicates_does_not_replace_a_better_reference():
+    night("a", 100, replicates=6)
+    night("b", 100, replicates=1)
+    assert night("c", 200, replicates=6).status == "worse"
+
+
+@pytest.mark.nightly
+def test_reference_that_has_enough_replicates_is_not_to_be_extended():
+    night("a", 100, noise=2, replicates=60)
+    found = night("b", 102, noise=3, replicates=3)
+    assert found.undecided
+    assert (
+        found.notes[0]
+        == f"To know, set experiment.replicates={found.replicates_needed} in the study"
+    )

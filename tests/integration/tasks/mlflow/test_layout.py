@@ -46,6 +46,7 @@ def tree_of(runs):
 @pytest.fixture
 def store(folder, database, monkeypatch):
     """Return a client of a store that the program has chosen, as for its own runs."""
+    monkeypatch.setenv("MLFLOW_DISABLE_TELEMETRY", "true")  # it is used before quorumlab sets this
     monkeypatch.setattr(fluent, "_active_experiment_id", None)
     monkeypatch.setattr("mlflow.tracking._tracking_service.utils._tracking_uri", None)
     monkeypatch.setattr("quorumlab.flows.commands.run._said", set())
@@ -143,3 +144,51 @@ def test_the_default_says_once_that_it_passes_over_a_store(folder, store, capsys
     assert capsys.readouterr().out.count("tracking=mlflow_caller") == 1
     assert store.get_experiment_by_name("model") is None
     assert sweep(folder, re.findall(r"tracking=\w+", warning)[-1]).warnings == []
+
+
+@pytest.mark.parametrize("variable", ["RUN_ID", "EXPERIMENT_ID", "EXPERIMENT_NAME"])
+def test_a_place_that_is_gone_is_refused_before_the_work(folder, store, monkeypatch, variable):
+    store.delete_experiment(store.create_experiment("77"))
+    monkeypatch.setenv(f"MLFLOW_{variable}", "77")
+    with pytest.raises(quorumlab.UserError, match="tracking=mlflow_caller: "):
+        sweep(folder, "tracking=mlflow_caller")
+    assert not (folder / "experiments").exists()
+
+
+def test_the_callers_database_is_no_file_of_the_model(folder, store, capsys):
+    for seed in (1, 2, 3):
+        capsys.readouterr()
+        sweep(folder, "tracking=mlflow_caller", seeds=[seed])
+    assert "ours.db changed" not in capsys.readouterr().out
+
+
+def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
+    for seed in (1, 2):
+        sweep(
+            folder,
+            "tracking=mlflow_caller",
+            f"experiment.seed={seed}",
+            "experiment.title=q",
+            seeds=[None],
+            replicates=1,
+        )
+    # The same sweep as release 0.5.0 has published it.
+    for run in store.search_runs(
+        [store.get_experiment_by_name("q").experiment_id], "params.seed = '1'"
+    ):
+        params = {k: v for k, v in run.data.params.items() if k != "started"}
+        params |= {k: run.data.tags[f"quorumlab.{k}"] for k in ("code", "model", "seeding")}
+        old = store.create_run(
+            run.info.experiment_id, tags={"quorumlab.kind": run.data.tags["quorumlab.kind"]}
+        )
+        for key, value in (params | {"seed": "3", "collect.file": "null"}).items():
+            store.log_param(old.info.run_id, key, value)
+        store.log_metric(old.info.run_id, "wait", run.data.metrics.get("wait", 0))
+        store.set_terminated(old.info.run_id)
+    done = call("compare", "mlflow:q", "--metric", "wait")
+    assert "2 points with 3 runs each" in done.out, done.out + done.err
+    today = "tags.quorumlab.subject LIKE '%'"
+    mlflow.search_runs(experiment_names=["q"], filter_string=today).to_csv("runs.csv")
+    done = call("compare", "runs.csv")
+    assert "2 points with 2 runs each" in done.out, done.out + done.err
+    assert "Result/" not in done.out
