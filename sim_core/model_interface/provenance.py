@@ -40,6 +40,8 @@ class Provenance(Capability):
 
     version_keys: ClassVar[tuple[str, ...]] = ()
     """Settings whose changes `changed_files` describes."""
+    noted_keys: tuple[str, ...] = ()
+    """The settings that quorumlab notes by itself, and that no user has chosen."""
     name_key: ClassVar[str] = "model"
     """The setting that says which code is run."""
 

@@ -15,23 +15,26 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.text.escaping import mlflow_keys
 
 OWN = "parameters."
 RESULT = "Result/"
 HASH = re.compile(r"[0-9a-f]{32,}")
-BOOKKEEPING = re.compile(r"model|seeding|corrections|indirect_libraries|classes\..*")
-"""What quorumlab notes by itself about a user's model."""
 STARTED = "started"
 """A parameter with the time at which the experiment began. It tells apart the points of two sweeps."""
 TAG = "quorumlab."
-OF_THE_RUN = ("content", "commit", "model_version", "run_key")
-"""Tags with a hash that is no setting."""
+OF_THE_RUN = re.compile(
+    "experiment|kind|workspace|subject|content|state|run_key|replaced_by|lacks_files"
+    "|commit|uncommitted_changes|model_version"
+)
+"""Our tags that are no settings."""
 UNSET = ("null", "", "[]", "{}")
 
 
@@ -51,21 +54,19 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
         for index, run in runs.items()
     }
     keys = mlflow_keys(key for each in values.values() for key in each)
-    return {index: _sorted_out(each, keys, runs[index].point) for index, each in values.items()}
+    return {index: _sorted_out(each, keys, runs[index]) for index, each in values.items()}
 
 
-def _sorted_out(
-    values: Mapping[str, Any], keys: Mapping[str, str], swept: Collection[str]
-) -> Settings:
+def _sorted_out(values: Mapping[str, Any], keys: Mapping[str, str], run: RunRecord) -> Settings:
+    noted = Provenance.of(stored_model(run.config["model"])).noted_keys
     found = Settings({}, {})
     for name, value in sorted(values.items(), key=lambda pair: not pair[0].startswith(OWN)):
         text = value if isinstance(value, str) else json.dumps(value)
-        is_bookkeeping = "program" in values and BOOKKEEPING.fullmatch(name)
         if name.startswith(OWN):  # there, None is a value, and a hash may be one
             found.params[keys[name]] = text
-        elif HASH.fullmatch(text) or is_bookkeeping:
+        elif HASH.fullmatch(text) or name.partition(".")[0] in noted:
             found.tags[TAG + keys[name]] = text
-        elif text not in UNSET or name in swept:
+        elif text not in UNSET or name in run.point:
             found.params[keys[name]] = text
     return found
 
@@ -84,10 +85,7 @@ def published_settings(params: Mapping[str, str], tags: Mapping[str, str]) -> di
     }
     for key, text in tags.items():
         name = key.removeprefix(TAG)
-        is_setting = BOOKKEEPING.fullmatch(name) or (
-            HASH.fullmatch(text) and name not in OF_THE_RUN
-        )
-        if key.startswith(TAG) and is_setting:
+        if key.startswith(TAG) and not OF_THE_RUN.fullmatch(name):
             found[name] = text
     return found
 

@@ -35,6 +35,7 @@ class ExternalProvenance(Provenance):
 
     name_key = "program"
     version_keys = ("code", "frozen", "program", "python", "workspace", "extendable", "binding")
+    noted_keys = ("model", "seeding", "corrections", "indirect_libraries", "classes")
 
     def code_versions(self, identity: Stored) -> dict[str, str]:
         """Return the version of the user's program."""

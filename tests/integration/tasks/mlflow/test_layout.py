@@ -2,6 +2,7 @@
 
 import getpass
 import json
+import os
 import re
 import shutil
 from pathlib import Path
@@ -46,12 +47,12 @@ def tree_of(runs):
 @pytest.fixture
 def store(folder, database, monkeypatch):
     """Return a client of a store that the program has chosen, as for its own runs."""
-    monkeypatch.setenv("MLFLOW_DISABLE_TELEMETRY", "true")  # it is used before quorumlab sets this
     monkeypatch.setattr(fluent, "_active_experiment_id", None)
     monkeypatch.setattr("mlflow.tracking._tracking_service.utils._tracking_uri", None)
     monkeypatch.setattr("quorumlab.flows.commands.run._said", set())
     shutil.copy(database, "ours.db")
     with own_environment():
+        os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"  # MLflow is used before quorumlab sets it
         mlflow.set_tracking_uri("sqlite:///ours.db")
         yield MlflowClient(f"sqlite:///{Path.cwd() / 'ours.db'}")
 
