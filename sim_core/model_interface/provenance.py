@@ -40,7 +40,7 @@ class Provenance(Capability):
 
     version_keys: ClassVar[tuple[str, ...]] = ()
     """Settings whose changes `changed_files` describes."""
-    noted_keys: tuple[str, ...] = ()
+    noted_keys: ClassVar[tuple[str, ...]] = ()
     """The settings that quorumlab notes by itself, and that no user has chosen."""
     name_key: ClassVar[str] = "model"
     """The setting that says which code is run."""
