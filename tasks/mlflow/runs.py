@@ -209,7 +209,7 @@ def _open_parent(target: Target, whole: Content) -> Run:
     """Return the live run of an experiment. If it has not been watched, create one."""
     if (run := target.live.find(whole)) is None:
         tags = live_tags(target.owner, replace(whole, note=UNFINISHED), None, {})
-        run = target.client.create_run(target.group, whole.start_ms, tags, whole.name)
+        run = target.client.create_run(target.group, whole.start_ms, tags=tags, run_name=whole.name)
         target.live.add(run)
     return run
 

@@ -198,7 +198,6 @@ class Mlflow:
     def __init__(self, machine: Machine) -> None:
         self._machine = machine
         self.runs: dict[str, Any] = {}
-        self.tags: dict[str, str] = {}
         self._n_created = 0
         self._is_taken_by: object = None
 
@@ -230,14 +229,7 @@ class Mlflow:
 
     def get_experiment_by_name(self, _: str) -> Any:
         self._at("get_experiment_by_name")
-        return SimpleNamespace(experiment_id="1", lifecycle_stage="active", tags=self.tags)
-
-    def get_experiment(self, _: str) -> Any:
-        return SimpleNamespace(tags=self.tags)
-
-    def set_experiment_tag(self, _: str, key: str, value: str) -> None:
-        self._at("set_experiment_tag")
-        self.tags[key] = value
+        return SimpleNamespace(experiment_id="1", lifecycle_stage="active")
 
     def search_runs(self, _: object, wanted: str, **__: object) -> list[Any]:
         self._at("search_runs")
@@ -251,22 +243,28 @@ class Mlflow:
             run_name=run_name,
             status="RUNNING",
             artifact_uri="s3://b/c/d",
+            start_time=0,
         )
-        run = SimpleNamespace(
-            info=info, data=SimpleNamespace(tags=tags), name=run_name, values=[], files={}
-        )
+        shown = SimpleNamespace(metrics=[])  # nothing is watched live here
+        data = SimpleNamespace(tags=dict(tags), params={}, metrics={}, to_proto=lambda: shown)
+        run = SimpleNamespace(info=info, data=data, name=run_name, values=[], files={})
         run.experiment = tags["quorumlab.experiment"]
         self.runs[info.run_id] = run
         self._at("answer of create_run")
         return run
 
     def log_batch(
-        self, run: str, metrics: Sequence[Any], params: Sequence[Any], tags: Sequence[Any]
+        self,
+        run: str,
+        metrics: Sequence[Any] = (),
+        params: Sequence[Any] = (),
+        tags: Sequence[Any] = (),
     ) -> None:
         self._at("log_batch")
         self.runs[run].data.tags.update((tag.key, tag.value) for tag in tags)
         self.runs[run].values += [(m.key, m.value, m.step) for m in metrics]
-        self.runs[run].values += [(p.key, p.value) for p in params]
+        # Like a timestamp, the time of the start depends on when a command was killed.
+        self.runs[run].values += [(p.key, p.value) for p in params if p.key != "started"]
 
     def set_tag(self, run: str, key: str, value: str) -> None:
         self._at("set_tag")
