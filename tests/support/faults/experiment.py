@@ -115,17 +115,22 @@ def published(database: Path) -> dict[str, Any]:
         runs = "SELECT run_uuid, name, status FROM runs WHERE lifecycle_stage = 'active'"
         for uuid, name, status in store.execute(runs).fetchall():
             assert name not in found, f"MLflow has two runs {name}"
-            params = store.execute("SELECT key, value FROM params WHERE run_uuid = ?", (uuid,))
+            params = store.execute(
+                "SELECT key, value FROM params WHERE run_uuid = ? AND key != 'started'", (uuid,)
+            )
             metrics = store.execute(
                 "SELECT key, step, timestamp, value, is_nan FROM metrics WHERE run_uuid = ?",
                 (uuid,),
             )
-            rows = [
-                row for row in metrics if not row[0].startswith((*CLOCK_AND_RESOURCES, "live/"))
-            ]
+            by_the_clock = (*CLOCK_AND_RESOURCES, "live/", "Result/")
+            rows = [row for row in metrics if not row[0].startswith(by_the_clock)]
+            # The first result has a curve if it was watched, but must end at the same value.
+            last = (
+                "SELECT key, value FROM latest_metrics WHERE run_uuid = ? AND key GLOB 'Result/*'"
+            )
             start = min((row[2] for row in rows), default=0)
             history = sorted((key, step, at - start, *rest) for key, step, at, *rest in rows)
-            found[name] = (status, sorted(params), history)
+            found[name] = (status, sorted(params), history, store.execute(last, (uuid,)).fetchall())
     return found
 
 
