@@ -1,1 +1,1 @@
-"""Models that are defined in cells, and progress in a notebook."""
+"""Models that a notebook or a script defines, and progress in Jupyter. Start with `ways.py`."""

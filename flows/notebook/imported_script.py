@@ -54,8 +54,8 @@ OF_A_PROCESS = frozenset(
 BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
 """With these, code reads or sets variables and modules that its text does not name."""
 FILE_NAME = frozenset({"stem", "with_suffix", "splitext", "basename"})
-CLOCK_SECONDS = 1.0
-"""How exactly the start of a process is known."""
+CLOCK_SECONDS = 5.0
+"""The start of a process is known only roughly, and a file server's clock may be ahead."""
 
 
 @dataclass(frozen=True)
