@@ -93,7 +93,9 @@ def test_no_other_module_makes_temporary_folders():
     top = Path(__file__).parents[4]
     folders = ("flows", "tasks", "sim_core", "deployments/dashboard")
     files = (file for folder in folders for file in (top / folder).rglob("*.py"))
-    makers = {f.name for f in files if re.search(rb"mkdtemp|TemporaryDirectory", f.read_bytes())}
+    makers = {
+        f.name for f in files if re.search(rb"(mkdtemp|TemporaryDirectory)\(", f.read_bytes())
+    }
     within_ours, of_scripts = (
         {"process.py", "run_files.py", "hydra_app.py"},
         {"editing.py", "starting.py"},

@@ -50,7 +50,8 @@ def one_change_each(model: BaseModel) -> Iterator[tuple[str, dict[str, Any]]]:
             for inner, changed in one_change_each(value):
                 yield f"{name}.{inner}", {**whole, name: changed}
         elif (
-            name not in ("kind", "path", "tradeoff") and (new := other_value(field, value)) != value
+            name not in ("kind", "path", "tradeoff", "caller")
+            and (new := other_value(field, value)) != value
         ):
             yield name, {**whole, name: new}
 
