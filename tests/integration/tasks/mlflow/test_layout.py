@@ -53,7 +53,8 @@ def store(folder, database, monkeypatch):
     shutil.copy(database, "ours.db")
     with own_environment():
         os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"  # MLflow is used before quorumlab sets it
-        mlflow.set_tracking_uri("sqlite:///ours.db")
+        # A relative address, which differs for each test, because MLflow keeps its connections by it.
+        mlflow.set_tracking_uri(f"sqlite:///../{Path.cwd().name}/ours.db")
         yield MlflowClient(f"sqlite:///{Path.cwd() / 'ours.db'}")
 
 
