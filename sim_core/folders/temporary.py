@@ -1,12 +1,12 @@
 """Temporary folders that do not outlast a kill for good.
 
 A killed process cannot remove its folder, so a later one has to. It must know that the folder is
-quorumlab's, and that nobody needs it any more:
+quorumlab's, and that no process needs it any more:
 
 - The name says that quorumlab made it, and on which host: `quorumlab-3fa9c1-k2x_09ab`.
 - Its process holds a lock on it, which the system releases however the process ends.
 
-Whoever makes a folder first removes those beside it that have this host's name, this user as their
+A process that makes a folder first removes those beside it that have this host's name, this user as their
 owner, and no lock. Folders of other hosts stay, because a shared disk may not show their locks.
 
     with TemporaryFolder() as folder:
@@ -145,7 +145,7 @@ def _of_this_host(parent: Path | None) -> list[Path]:
     parent = parent or Path(tempfile.gettempdir())
     try:
         folders = [path for path in parent.iterdir() if NAME.fullmatch(path.name)]
-    except (FileNotFoundError, PermissionError):  # some machines let nobody list /tmp
+    except (FileNotFoundError, PermissionError):  # on some machines, users cannot list /tmp
         return []
     return [folder for folder in folders if not is_of_another_host(folder)]
 

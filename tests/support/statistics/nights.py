@@ -3,7 +3,7 @@
     python -m tests.support.statistics.nights 400
 
 Every night draws new noise, as after an edit that changes the order of the random numbers. That is
-the hardest case: with the same random numbers, a pair of nights has less noise. Nobody accepts a night.
+the hardest case: with the same random numbers, a pair of nights has less noise. No night is accepted.
 """
 
 from __future__ import annotations
