@@ -7,12 +7,13 @@ from collections import deque
 from collections.abc import Iterable
 from dataclasses import replace
 
-from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.ledger.run_queries import each_run, may_have_detail
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.records.checks import differing_tables, lost_tables
-from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
@@ -26,21 +27,27 @@ NOTES = 10
 def restore_lost_tables(session: Session) -> None:
     """Simulate the runs again whose tables are missing or cut off, and store only those tables."""
     ledger = session.ledger
-    if not (lost := runs_without_tables(ledger, ledger.runs_of(session.name, begun_only=True))):
+    if not (lost := runs_with_lost_tables(ledger, session.name)):
         return
     files = RunFiles(ledger.workspace)
-    specs = {run.spec.run_key: run.spec for run in stored_plan(ledger, session.experiment()).runs}
+    plan = stored_plan(ledger, session.experiment(), lost)
     for n, row in enumerate(lost):
         if n % math.ceil(len(lost) / NOTES) == 0:
             session.note(f"restoring lost tables: run {n + 1:,} of {len(lost):,}")
         try:
-            _restore(files, row, specs.get(row.run_key))
+            _restore(files, row, stored_spec(plan, row))
         except (UserError, RunFailed) as error:
             session.warn(
                 f"run {row.run_key[:12]} has lost its tables, which cannot be restored: {error}. "
                 f"Copy {files.folder} from a backup, or run the experiment under another name"
             )
             return
+
+
+def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
+    """Return the results of an experiment that have lost a table, by point and replicate."""
+    lost = runs_without_tables(ledger, each_run(ledger, name, may_have_detail(TABLES)))
+    return sorted(lost, key=lambda row: (row.point, row.replicate))
 
 
 def runs_without_tables(ledger: Ledger, rows: Iterable[RunRow]) -> list[RunRow]:

@@ -2,17 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.run_queries import each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.simulate import RunSpec
 
 
-def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
-    """Return the plan of an experiment, including every replicate in the ledger."""
-    rows = ledger.runs_of(experiment.name)
+def stored_plan(
+    ledger: Ledger, experiment: Experiment, rows: Iterable[RunRow] | None = None
+) -> Plan:
+    """Return the plan of an experiment, including every replicate in the ledger, or at least `rows`."""
+    rows = each_run(ledger, experiment.name) if rows is None else rows
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
     method = method_of(config)
     return method.plan(method.stored_round(points, rows))
+
+
+def stored_spec(plan: Plan, row: RunRow) -> RunSpec | None:
+    """Return a stored run from its experiment's plan; None if today's code gives it another key."""
+    for runs in plan.runs.by_point:
+        if runs.point == row.point and row.replicate in runs.replicates:
+            (spec,) = runs.only([row.replicate])
+            return spec if spec.run_key == row.run_key else None
+    return None

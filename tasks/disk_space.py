@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import shutil
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from functools import partial
 from statistics import fmean
 
@@ -15,9 +15,11 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.ledger.attempts import attempts_at
 from quorumlab.sim_core.ledger.choice import with_result
+from quorumlab.sim_core.ledger.run_queries import parts_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
-from quorumlab.sim_core.runs.plan import Plan, PlannedRun
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
 
@@ -28,15 +30,13 @@ MOST_SECONDS = 30.0
 NOTABLE_BYTES = 100e6
 
 
-def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
+def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
     """Return what to say about the tables of the runs that are still to be simulated, if anything.
 
     Raises:
         ConfigurationError: they would not fit on the disk, or exceed the limit of a run.
     """
-    points: dict[int, list[RunSpec]] = {}
-    for run in runs:
-        points.setdefault(run.point, []).append(run.spec)
+    points = {own.point: own for own in runs.by_point}
     sizes = _sizes({point: specs[0] for point, specs in points.items()})
     if not sizes:
         return ""
@@ -108,8 +108,11 @@ def _expect_time(deadline: float) -> None:
         raise ModelFailed("it takes too long to try")
 
 
-def without_result(ledger: Ledger, plan: Plan) -> list[PlannedRun]:
+def without_result(ledger: Ledger, plan: Plan) -> PlannedRuns:
     """Return the runs that no experiment in the workspace has finished."""
-    with ledger.reading() as connection:
-        found = attempts_at(connection, plan.name, [run.spec for run in plan.runs])
-    return [run for run in plan.runs if not with_result(run.spec, found.get(run.spec.run_key, ()))]
+    finished: set[str] = set()
+    for specs in parts_of(run.spec for run in plan.runs):
+        with ledger.reading() as connection:
+            found = attempts_at(connection, plan.name, specs)
+        finished.update(s.run_key for s in specs if with_result(s, found.get(s.run_key, ())))
+    return plan.runs.without(finished)

@@ -25,8 +25,8 @@ def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
         UserError: a point or a data file cannot be used, or the runs do not fit into memory or time.
     """
     plan = first_plan(config, points)
-    for spec in {run.spec.point: run.spec for run in plan.runs}.values():
-        _refuse_certain_timeout(spec)
+    for runs in plan.runs.by_point:
+        _refuse_certain_timeout(runs.pattern)
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan

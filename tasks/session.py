@@ -24,6 +24,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
@@ -43,6 +44,9 @@ class ProgressListener:
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
         """The runs are known, and how many steps of each need not be simulated again."""
+
+    def handed_out(self, spec: RunSpec, steps: int) -> None:
+        """A run goes into a batch, perhaps not its first. `planned` has counted so many of its steps."""
 
     def went_back(self, run_key: str, step: int) -> None:
         """A run repeats its steps from this one on."""

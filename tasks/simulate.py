@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import queue
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any
@@ -13,7 +13,6 @@ from typing import Any
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of
@@ -22,11 +21,10 @@ from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
-from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
-from quorumlab.tasks.execution.batches import Adaptation
+from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
@@ -38,6 +36,7 @@ from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
+from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
@@ -81,32 +80,28 @@ def simulate(
         )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
         for current in rounds(session, plan, lambda: sum(executed)):
-            rows = session.ledger.runs_of(
-                session.name, begun_only=True, replicates=current.replicates
-            )
-            is_checked = is_checked or any("reproducible" in row.details for row in rows)
-            session.telemetry.planned(current.n_in_all or len(current.runs))
-            may_resume = getattr(session.config, "checkpoints", None) is not False
-            useful = [row for row in rows if may_resume or row.has_result]
-            session.listener.planned(
-                current, kept_steps(session.ledger, useful, session.checkpoints)
-            )
-            if missing := missing_runs(current, rows):
+            stored = announce_round(session, current)
+            is_checked = is_checked or stored.has_checked_seed
+            if missing := stored.missing:
+                points: list[Sequence[RunSpec]] = list(missing.by_point)
+                first = points[0][0]
                 if dispatcher is None:
-                    missing[0] = with_profiler(missing[0], session.config.profiling.kind)
-                    needs = Placement.of(missing[0].model).needs(session.config, current.configs)
+                    if (profiler := session.config.profiling.kind) != "off":
+                        points[0] = [with_profiler(first, profiler), *points[0][1:]]
+                    needs = Placement.of(first.model).needs(session.config, current.configs)
                     executor = _start_executor(session, current, needs, stack)
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
                 # A search expects some points to fail, and a second command is meant to try all.
                 explores = method_of(session.config).explores
-                may_give_up = not explores and all(row.state == State.PLANNED for row in rows)
+                may_give_up = not explores and stored.is_untouched
                 what = f"simulating {len(missing)} more runs" if executed else "simulating"
                 with session.stage("simulate", current.stage or what):
                     dispatcher.execute(
-                        missing,
-                        EarlyFailure(missing) if may_give_up else None,
-                        checks_seed=SeedCheck.of(missing[0].model).checks_seed and not is_checked,
+                        points,
+                        stored.resumed_steps,
+                        EarlyFailure(points) if may_give_up else None,
+                        checks_seed=SeedCheck.of(first.model).checks_seed and not is_checked,
                         steps_outside=current.steps_outside,
                     )
                 is_checked = True
@@ -116,12 +111,6 @@ def simulate(
             deliver_pending(session.ledger, session.name, delivery)
     remove_garbage(session.ledger, session.checkpoints, session.name)
     return dispatcher.effort() if dispatcher else SimulationEffort()
-
-
-def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
-    """Return the runs that have no result yet."""
-    finished = {row.run_key for row in rows if row.has_result}
-    return [run.spec for run in plan.runs if run.spec.run_key not in finished]
 
 
 def _start_executor(
@@ -159,6 +148,7 @@ class _Dispatcher:
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
+        self._resumed_steps: Mapping[str, int] = {}
         self._adjustments: list[dict[str, Any]] = []
         self._queue, self._failures = QueueCounts(), Failures(session)
         self._shown_at, self._has_later_rounds = time.monotonic(), False
@@ -169,18 +159,19 @@ class _Dispatcher:
 
     def execute(
         self,
-        specs: Sequence[RunSpec],
+        points: Sequence[Sequence[RunSpec]],
+        resumed_steps: Mapping[str, int],
         early_failure: EarlyFailure | None,
         *,
         checks_seed: bool,
         steps_outside: tuple[int, int],
     ) -> None:
-        """Execute the runs of one round. `steps_outside` are those of earlier and of later rounds."""
+        """Execute the runs of each point of a round. `steps_outside` are those of other rounds."""
         session, executor = self._session, self._executor
         waiting = Schedule(
-            specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed, needs=self._needs
+            points, _n_workers(executor.max_in_flight), checks_seed=checks_seed, needs=self._needs
         )
-        self._has_later_rounds = steps_outside[1] > 0
+        self._has_later_rounds, self._resumed_steps = steps_outside[1] > 0, resumed_steps
         segments = session.config.ledger.segments_at_once
         with (
             LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
@@ -192,11 +183,11 @@ class _Dispatcher:
                 executor,
                 self._occupancy,
                 waiting.pace,
-                Workload(specs),
+                Workload(points),
                 self._isolation,
                 self._failures,
             )
-            total = sum(spec.steps for spec in specs) + sum(steps_outside)
+            total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
         self._queue = writer.counts
 
@@ -222,8 +213,8 @@ class _Dispatcher:
                 waiting.add([context.returned.popleft() for _ in range(len(context.returned))])
                 if context.shared and not waiting:
                     waiting.add(context.shared.look())
-                if early_failure is not None and context.shared.finished:
-                    early_failure.review(waiting, {context.shared.finished[0].run_key: None})
+                if early_failure is not None and context.shared.last_finished:
+                    early_failure.review(waiting, {context.shared.last_finished.run_key: None})
                 adaptation.allow(executor.max_in_flight)
                 while waiting and len(running) < adaptation.in_flight:
                     if (kind := room.next_kind(waiting.kinds(), running.values())) is None:
@@ -234,6 +225,7 @@ class _Dispatcher:
                         executor.max_batch_seconds,
                         kind=kind,
                     )
+                    self._announce(batch)
                     future = orchestrator.submit(batch, context)
                     running[future] = kind
                     future.add_done_callback(ended.put)
@@ -242,7 +234,7 @@ class _Dispatcher:
                     future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
                     del running[future]
                     done = _result_of(future)
-                    self._executions |= done
+                    self._keep(done)
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session, self._asked_before)
@@ -252,7 +244,7 @@ class _Dispatcher:
                 while context.deliverable and ended.empty():  # the workers get their batches first
                     run = self._files.of(*context.deliverable.popleft()).name
                     self._delivery.deliver(run, is_last=False)
-                n_steps = context.steps + sum(spec.steps for spec in context.shared.finished)
+                n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
                 is_long = waiting.batch_seconds >= LONG_BATCH_SECONDS
@@ -268,6 +260,16 @@ class _Dispatcher:
             if running:
                 executor.close()
                 _await_stopped(list(running))
+
+    def _announce(self, batch: Batch) -> None:
+        for spec in batch.specs:
+            self._session.listener.handed_out(spec, self._resumed_steps.get(spec.run_key, 0))
+
+    def _keep(self, done: Mapping[str, Execution]) -> None:
+        """Note what a batch has done. Runs for which that is the same share one object."""
+        distinct: dict[Execution, Execution] = {}
+        for key, execution in done.items():
+            self._executions[key] = distinct.setdefault(execution, execution)
 
     def _provisional(self) -> ReportTable | None:
         session = self._session

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 import psutil
@@ -27,8 +26,8 @@ from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
-from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.generated_names import named_apart
@@ -53,9 +52,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
         plan = method_of(config).plan(Round(points, draws=draws))
     missing = _without_result(config, plan)
-    runs: dict[int, list[RunSpec]] = defaultdict(list)
-    for run in missing or plan.runs[:1]:
-        runs[run.point].append(run.spec.resolved())
+    runs = {own.point: own for own in missing.by_point or [plan.runs.by_point[0][:1]]}
     say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
         tables = note_on_tables(config, missing)
@@ -78,10 +75,10 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         )
 
 
-def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
+def _without_result(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
     """Return the runs that no experiment in the workspace has finished."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
-        return list(plan.runs)
+        return plan.runs
     with opened(config.workspace) as (_, ledger):
         return without_result(ledger, plan)
 

@@ -27,8 +27,9 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.folders.host_lock import locked_for_this_host, waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.resume_steps import kept_steps
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs
 from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.machine.operating_system import is_on_network
@@ -166,8 +167,7 @@ def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict
 
 
 def _stored_steps(ledger: Ledger, name: str) -> int:
-    rows = ledger.runs_of(name)
-    return sum(kept_steps(ledger, rows).values()) + sum(row.has_result for row in rows)
+    return run_counts(ledger, name).kept_steps + count_runs(ledger, name, HAS_RESULT)
 
 
 def _has_advanced(reporter: _Reporter) -> bool:

@@ -41,8 +41,15 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.run_queries import (
+    HAS_ENDED,
+    IS_UNPUBLISHED,
+    count_runs,
+    each_run,
+    parts_of,
+)
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.ledger.verify import Break, verify_runs
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
@@ -137,7 +144,18 @@ def _experiment_of(parameters: dict[str, Any]) -> str | None:
 
 
 def _unpublished(ledger: Ledger, name: str) -> int:
-    return sum(not r.published for r in ledger.runs_of(name) if r.state in ENDED)
+    return count_runs(ledger, name, IS_UNPUBLISHED, HAS_ENDED)
+
+
+def _broken_chains(ledger: Ledger) -> list[Break]:
+    """Verify every attempt that an experiment uses, once, and a part of them at a time."""
+    seen: set[int] = set()
+    broken: dict[int, Break] = {}
+    for experiment in ledger.experiments():
+        for rows in parts_of(each_run(ledger, experiment.name)):
+            broken |= verify_runs(ledger, [row for row in rows if row.id not in seen])
+            seen.update(row.id for row in rows)
+    return [broken[attempt] for attempt in sorted(broken)]
 
 
 def repair(found: Repair, folder: Path, console: Console) -> str:
@@ -209,8 +227,7 @@ def reconcile_workspace(
         names = {r.experiment for r in repairs if r.record is None and not dry_run}
         left = [r for r in find_repairs(ledger, []) if r.experiment in names]
         wrong = [f"{r.experiment}: {r.found}" for r in left]
-        rows = {r.id: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
-        broken = verify_runs(ledger, rows.values()).values()
+        broken = _broken_chains(ledger)
         wrong += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
     for text in wrong:
         console.print(f"[red]wrong:[/] {escape(text)}")

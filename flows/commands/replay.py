@@ -22,6 +22,7 @@ from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
+from quorumlab.sim_core.ledger.run_queries import keys_that_begin_with
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
@@ -195,12 +196,13 @@ def find_run(ledger: Ledger, start: str) -> Use:
 
 def uses_of(ledger: Ledger, start: str) -> list[Use]:
     """Return a run in each of its experiments, that of `find_run` last."""
-    every = ((each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name))
-    uses = [use for use in every if use[1].run_key.startswith(start)]
-    if (n_runs := len({row.run_key for _, row in uses})) != 1:
+    if len(keys := keys_that_begin_with(ledger, start)) != 1:
         raise UserError(
-            f"{n_runs} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
+            f"{len(keys)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
         )
+    uses = [
+        (each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name, keys=keys)
+    ]
     return sorted(uses, key=lambda use: (use[1].state in ENDED, use[1].horizon, use[1].has_result))
 
 

@@ -37,10 +37,11 @@ def try_points(
     for point in _in_order_of_trial(list(runs))[:MAX_POINTS]:
         if sum(durations) - max(durations) > SAMPLED_SECONDS or sum(durations) > MAX_SECONDS:
             break
-        announce(runs[point][0].point)
+        first = runs[point][0].resolved()
+        announce(first.point)
         began = time.monotonic()
-        warm_up(runs[point][0])
-        trials[point] = try_run(runs[point][0], time.monotonic() + MAX_SECONDS - sum(durations))
+        warm_up(first)
+        trials[point] = try_run(first, time.monotonic() + MAX_SECONDS - sum(durations))
         durations.append(time.monotonic() - began)
     total = mean(trial.seconds for trial in trials.values()) * sum(map(len, runs.values()))
     return trials if total < NEGLIGIBLE_SECONDS else trials | _in_batches(trials, runs)
@@ -60,7 +61,10 @@ def _in_batches(
     alone: Mapping[int, Trial], runs: Mapping[int, Sequence[RunSpec]]
 ) -> dict[int, Trial]:
     """Return the trials of runs that are faster in a batch. A few are timed, and the rest gain as much."""
-    batches = {point: _batch(runs[point], trial) for point, trial in alone.items()}
+    batches = {
+        point: _batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)
+        for point, trial in alone.items()
+    }
     faster = [point for point, batch in batches.items() if len(batch) > 1]
     gains = {
         point: _time(batches[point]) / alone[point].seconds for point in faster[:BATCHED_POINTS]

@@ -6,7 +6,7 @@ which `tests/benchmarks/estimates.py` checks against real commands.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -20,8 +20,9 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.batch import prefix_batches, shared_steps
-from quorumlab.sim_core.runs.plan import Plan, PlannedRun
+from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, shared_steps
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.tasks.execution.capacity import n_workers
 from quorumlab.tasks.execution.open_executor import worth_starting
 from quorumlab.tasks.mlflow.content import MAX_POINTS
@@ -69,7 +70,7 @@ def slowness() -> float:
 def estimate(
     config: ExperimentConfig,
     plan: Plan,
-    missing: Sequence[PlannedRun],
+    missing: PlannedRuns,
     trials: Mapping[int, Trial],
     stored: Mapping[int, Stored],
     own_mb: float,
@@ -82,14 +83,14 @@ def estimate(
         [Sizing.of(load_model(c.model)).size(c) * c.simulation.steps for c in plan.configs]
     )
     steps = np.array([each.simulation.steps for each in plan.configs])
-    points = [run.point for run in missing]
+    points = _points_of(missing)
     seconds = _of_all_points({p: trial.seconds for p, trial in trials.items()}, work)[points]
     n_bytes = _of_all_points({p: each.ledger_bytes for p, each in stored.items()}, work)
     n_bytes += _of_all_points({p: each.file_bytes for p, each in stored.items()}, work / steps)
     values = _of_all_points({p: trial.n_values for p, trial in trials.items()}, steps)
     at_once = np.minimum(_runs_at_once(config, plan), len(missing))[points]
     workers = int(at_once.max(initial=0))
-    added = _added(config, plan, workers, float(values[[run.point for run in plan.runs]].sum()))
+    added = _added(config, plan, workers, float(values[_points_of(plan.runs)].sum()))
     simulating = _duration(seconds * _unshared(missing), at_once)
     total = Cost(
         seconds=added.seconds * slowness() + simulating,
@@ -112,14 +113,22 @@ def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> ND
     return np.asarray(np.interp(np.arange(len(sizes)), known, rates) * sizes, dtype=np.float64)
 
 
-def _unshared(runs: Sequence[PlannedRun]) -> NDArray[np.float64]:
+def _points_of(runs: PlannedRuns) -> NDArray[np.int64]:
+    """Return the index `[n_runs]` of each run's point."""
+    points = np.array([own.point for own in runs.by_point], dtype=np.int64)
+    return points.repeat([len(own) for own in runs.by_point])
+
+
+def _unshared(runs: PlannedRuns) -> NDArray[np.float64]:
     """Return the share `[n_runs]` of each run's steps that it does not take over from another."""
+    if not may_share_steps([own.pattern for own in runs.by_point]):
+        return np.ones(len(runs))
     shares = {
         spec.run_key: 1 - shared_steps(spec) / spec.steps
         for group in prefix_batches([run.spec for run in runs])
         for spec in group[1:]
     }
-    return np.array([shares.get(run.spec.run_key, 1.0) for run in runs])
+    return np.array([shares.get(key, 1.0) for key in runs.run_keys()])
 
 
 def _duration(seconds: NDArray[np.float64], workers: int | NDArray[np.int64]) -> float:

@@ -120,7 +120,7 @@ def _settings(spec: RunSpec) -> ExternalSettings:
 
 def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
     """Return a point's runs, and further replicates unless the user has chosen its seeds or draws."""
-    runs = [run.spec for run in plan.runs if run.point == point][:N_SEEDS]
+    runs = [spec for own in plan.runs.by_point if own.point == point for spec in own[:N_SEEDS]]
     if runs[0].drawn or _settings(runs[0]).seed_is_given:
         return runs
     return [replace(runs[0], replicate=number) for number in range(N_SEEDS)]
@@ -169,7 +169,7 @@ def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Ref
     place, name = workspace.expanduser().absolute(), f"the experiment {experiment.name}"
     programs = {moved_program(point["program"], place) for point in points}
     stored = Stored({name_of(point["program"]): point["frozen"] for point in points})
-    if {_settings(run.spec).program for run in plan.runs} <= programs:
+    if {_settings(own.pattern).program for own in plan.runs.by_point} <= programs:
         return Reference(name, stored, points=points)
     if len(programs) > 1:
         raise UserError(

@@ -9,10 +9,11 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import NamedTuple
 
 from rich.console import Console, RenderableType
 from rich.markup import escape
@@ -47,7 +48,9 @@ from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planned_runs import PointRuns
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, State
+from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
@@ -62,6 +65,17 @@ OF_TABLES = ("kept-as-text",)
 """Warnings that concern only those who read the runs' own tables. The report and `results.warnings` have them."""
 PROVISIONAL_COST = 0.02
 """The share of the time that may go to tables of provisional means."""
+MOST_PROVISIONAL_RUNS = 100_000
+"""Such a table reads every run, and no worker gets a batch meanwhile."""
+
+
+@dataclass(slots=True)
+class _OpenRun:
+    """A run that is in a batch. Nothing is kept for the others, which may be a million."""
+
+    horizon: int
+    steps: int
+    bar: TaskID | None
 
 
 class _Display(Progress):
@@ -91,9 +105,9 @@ class Terminal(ProgressListener):
         """
         self.console = console
         self._lock = threading.Lock()
-        self._horizons: dict[str, int] = {}
-        self._steps_left: dict[str, int] = {}
+        self._open: dict[str, _OpenRun] = {}
         self._bar_of: dict[str, TaskID] = {}
+        """By the label of the point."""
         self._stage: TaskID | None = None
         self._n_runs = self._n_ended = self._n_failed = 0
         self._changes: Findings | None = None
@@ -138,15 +152,13 @@ class Terminal(ProgressListener):
             for bar in set(self._bar_of.values()):
                 self.display.remove_task(bar)
             self._bar_of, self._n_points = {}, len(plan.labels)
-            self._horizons = steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
-            done = {key: committed.get(key, 0) for key in steps}
-            self._steps_left = {key: steps[key] - done[key] for key in steps}
+            counts = {runs.pattern.point: _counts(runs, committed) for runs in plan.runs.by_point}
             before, after = plan.steps_outside
-            self._n_runs = plan.n_in_all or len(steps)
-            self._n_ended = sum(done[key] >= steps[key] for key in steps)
+            self._n_runs = plan.n_in_all or len(plan.runs)
+            self._n_ended = sum(each.ended_runs for each in counts.values())
             self._n_ended += plan.replicates.start if plan.replicates else 0
-            self._total = before + sum(steps.values()) + after
-            self._done = before + sum(done.values())
+            self._total = before + sum(each.steps for each in counts.values()) + after
+            self._done = before + sum(each.done_steps for each in counts.values())
             self._tenth = 10 * self._done // self._total
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
             if not before:
@@ -158,31 +170,36 @@ class Terminal(ProgressListener):
             if plan.n_in_all is not None:
                 self._has_one_bar = True
                 bar = self.display.add_task("all rounds", total=self._total, completed=self._done)
-                self._bar_of = dict.fromkeys(steps, bar)
+                self._bar_of = dict.fromkeys(counts, bar)
             if self._done == self._total or self._has_one_bar:
                 return
-            runs_of: dict[str, list[str]] = defaultdict(list)
-            for run in plan.runs:
-                title = plan.labels[run.point] if len(plan.labels) <= MAX_BARS else "all points"
-                runs_of[title].append(run.spec.run_key)
-            for title, keys in runs_of.items():
-                total, completed = (sum(n[key] for key in keys) for n in (steps, done))
+            labels_of: dict[str, list[str]] = defaultdict(list)
+            for label in counts:
+                labels_of[label if len(plan.labels) <= MAX_BARS else "all points"].append(label)
+            for title, labels in labels_of.items():
+                total = sum(counts[label].steps for label in labels)
+                completed = sum(counts[label].done_steps for label in labels)
                 bar = self.display.add_task(escape(title), total=total, completed=completed)
-                self._bar_of |= dict.fromkeys(keys, bar)
+                self._bar_of |= dict.fromkeys(labels, bar)
+
+    def handed_out(self, spec: RunSpec, steps: int) -> None:
+        """Follow a run until it has ended."""
+        if spec.run_key not in self._open:
+            self._open[spec.run_key] = _OpenRun(spec.steps, steps, self._bar_of.get(spec.point))
 
     def went_back(self, run_key: str, step: int) -> None:
         """Take back the steps that the run repeats."""
-        counted = self._horizons[run_key] - self._steps_left[run_key]
-        self.committed(run_key, step - counted)
+        self.committed(run_key, step - self._open[run_key].steps)
 
     def committed(self, run_key: str, steps: int) -> None:
         """Advance the bar of the run's point."""
         with self._lock:
-            steps = min(steps, self._steps_left[run_key])
-            self._steps_left[run_key] -= steps
+            run = self._open[run_key]
+            steps = min(steps, run.horizon - run.steps)
+            run.steps += steps
             self._done += steps
-            if run_key in self._bar_of:
-                self.display.advance(self._bar_of[run_key], steps)
+            if run.bar is not None:
+                self.display.advance(run.bar, steps)
             tenth = 10 * self._done // self._total
             is_shown = self.is_live or self._has_one_bar  # by bars, or by rounds
             if self._tenth < tenth < 10 and not is_shown:
@@ -196,6 +213,7 @@ class Terminal(ProgressListener):
     def ended(self, run_key: str, error: str | None) -> None:
         """Count a run, and show why it failed unless another one has failed alike."""
         with self._lock:
+            self._open.pop(run_key, None)
             self._n_ended += 1
             self._n_failed += bool(error)
             if self._has_one_bar and self._known_errors:  # its result tells of all
@@ -206,7 +224,7 @@ class Terminal(ProgressListener):
 
     def reused(self, run_key: str) -> None:
         """Count a run and the steps that it lacked."""
-        self.committed(run_key, self._steps_left[run_key])
+        self.committed(run_key, self._open[run_key].horizon)
         self.ended(run_key, None)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
@@ -214,7 +232,7 @@ class Terminal(ProgressListener):
         (n_needed, due), began = self._next_table, time.monotonic()
         n_first = max(self._n_runs / 10, min(self._n_points, self._n_runs / 2))
         is_due = began >= due and max(n_needed, n_first) <= self._n_ended < self._n_runs
-        if is_due and self.is_live:
+        if is_due and self.is_live and self._n_runs <= MOST_PROVISIONAL_RUNS:
             self._show_table(table)
             pause = (time.monotonic() - began) / PROVISIONAL_COST if n_needed else 0.0
             self._next_table = self._n_ended + max(1, self._n_runs // 10), began + pause
@@ -279,6 +297,20 @@ class Terminal(ProgressListener):
             command = f" {_command(session, *step.command)}" if step.command else ""
             hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
             self.console.print(hint, soft_wrap=True)
+
+
+class _Counts(NamedTuple):
+    """How far a point has come."""
+
+    steps: int
+    done_steps: int
+    ended_runs: int
+
+
+def _counts(runs: PointRuns, committed: Mapping[str, int]) -> _Counts:
+    horizon = runs.pattern.steps
+    done = [committed.get(key, 0) for key in runs.run_keys()] if committed else []
+    return _Counts(len(runs) * horizon, sum(done), sum(steps >= horizon for steps in done))
 
 
 def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:

@@ -94,8 +94,12 @@ def find_garbage(
         own = RUNS.alias().c
         runs = runs.where(RUNS.c.run_key.in_(select(own.run_key).where(own.id.in_(mine))))
     with ledger.reading() as connection:  # after the files were listed
-        attempts = connection.execute(runs.order_by(RUNS.c.epoch)).all()
-        known = set(connection.execute(select(CHECKPOINTS.c.name)).scalars())
+        known = set(connection.execute(select(CHECKPOINTS.c.name).distinct()).scalars())
+        keys = {match["key"] for match in names if match[0] not in known}
+        if not keys:
+            return []
+        attempts = [row for row in connection.execute(runs) if row.run_key[:24] in keys]
+    attempts.sort(key=lambda row: row.epoch)
     last_epochs = {row.run_key[:24]: row.epoch for row in attempts}
     owners = {(row.run_key[:24], row.epoch) for row in attempts if row.state == State.RUNNING}
     if experiment is not None:

@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.experiments import LINKS, ExperimentTables, among
 from quorumlab.sim_core.ledger.links import link_runs
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
+from quorumlab.sim_core.ledger.run_queries import parts_of
 from quorumlab.sim_core.ledger.series import series_rows
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,
@@ -105,6 +106,7 @@ class Ledger(ExperimentTables, Claims):
         """Write an experiment, and point and specification of its runs; stored results are shared.
 
         The caller has the experiment's turn, so what is still running in it is a dead command's.
+        The runs are taken in parts, but in one transaction, so that a kill leaves all or none.
         """
         columns = experiment.model_dump()
         changing = {k: v for k, v in columns.items() if k not in ("name", "created_at")}
@@ -119,7 +121,8 @@ class Ledger(ExperimentTables, Claims):
                 statement.on_conflict_do_update(index_elements=["name"], set_=changing)
             )
             connection.execute(left.values(run_state=State.PLANNED))
-            link_runs(connection, experiment.name, planned)
+            for part in parts_of(planned):
+                link_runs(connection, experiment.name, part)
 
         self.write(write)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, ClassVar
 
@@ -161,9 +161,11 @@ class Method(ABC):
         del before, points, rows
         return first
 
-    def stored_round(self, points: Sequence[Point], rows: Sequence[RunRow]) -> Round:
+    def stored_round(self, points: Sequence[Point], rows: Iterable[RunRow]) -> Round:
         """Return the smallest round that has these stored runs."""
-        counts = {row.point: row.replicate + 1 for row in sorted(rows, key=lambda r: r.replicate)}
+        counts: dict[int, int] = {}
+        for row in rows:
+            counts[row.point] = max(counts.get(row.point, 0), row.replicate + 1)
         return Round(points, [counts.get(index, 0) for index in range(len(points))])
 
     def given_points(self, stored: Sequence[Point]) -> list[Point]:

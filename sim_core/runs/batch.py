@@ -178,12 +178,17 @@ def shared_steps(spec: RunSpec) -> int:
     return min(spec.steps, Branching.of(spec.model).change_step(spec.config) or spec.steps)
 
 
+def may_share_steps(specs: Sequence[RunSpec]) -> bool:
+    """Return whether any of the runs has an intervention, and so steps in common with others."""
+    return any(Branching.of(spec.model).change_step(spec.config) for spec in specs)
+
+
 def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
     """Group runs by common prefix, in order of first appearance.
 
     Within a group, the longest prefix comes first. A run that shares nothing has its own group.
     """
-    if not any(Branching.of(spec.model).change_step(spec.config) for spec in specs):
+    if not may_share_steps(specs):
         return [[spec] for spec in specs]
     configs = {id(spec.config): spec for spec in specs}  # the runs of a point share one config
     before = {

@@ -5,11 +5,9 @@ A run key hashes only the inputs that affect the result.
 
 from __future__ import annotations
 
-import hashlib
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import repeat
 from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field
@@ -27,6 +25,8 @@ from quorumlab.sim_core.model_interface.capabilities import (
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
+from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns, Replicates
+from quorumlab.sim_core.runs.planned_runs import PlannedRun as PlannedRun
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
@@ -54,14 +54,6 @@ class Point(Frozen):
 
 
 @dataclass(frozen=True)
-class PlannedRun:
-    """A run and the index of its point."""
-
-    point: int
-    spec: RunSpec
-
-
-@dataclass(frozen=True)
 class Plan:
     """All runs of an experiment."""
 
@@ -72,7 +64,7 @@ class Plan:
     labels: tuple[str, ...]
     values: tuple[dict[str, Scalar], ...]
     """For each point, its values of the settings that vary between points."""
-    runs: tuple[PlannedRun, ...]
+    runs: PlannedRuns
     points: tuple[Point, ...] = ()
     n_in_all: int | None = None
     """Set if the runs are only those of one round: the runs of all rounds."""
@@ -178,39 +170,38 @@ def _planned_runs(
     counts: Sequence[int],
     draws: Sequence[Drawn],
     first: int,
-) -> tuple[PlannedRun, ...]:
+) -> PlannedRuns:
     """Return the runs of all points, by point and replicate."""
-    runs: list[PlannedRun] = []
+    given = Replicates(
+        config.experiment.seeds or (), draws, list(map(canonical_json, draws)), first
+    )
+    by_point: list[PointRuns] = []
     seen: dict[str, int] = {}
-    texts = list(map(canonical_json, draws))
     for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
         every = config.checkpoint.every or part.simulation.steps
-        every = Checkpointing.of(load_model(part.model)).checkpoint_every(part, every)
-        replicates = range(first, first + count)
-        seeds = _seeds_of_point(config, index, replicates)
-        keys = run_keys(part, seeds, replicates, texts)
-        for replicate, seed, key in zip(replicates, seeds, keys, strict=True):
-            if seen.setdefault(key, index) != index:
-                raise ConfigurationError(
-                    f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
-                    + _apart_from(configs[seen[key]], part)
-                )
-            spec = RunSpec(
-                run_key=key,
-                config=part,
-                seed=seed,
-                replicate=replicate,
-                detail=config.ledger.detail,
-                checkpoint_every=every,
-                times_checkpoints=config.checkpoint.every is None,
-                max_seconds=config.limits.max_seconds or math.inf,
-                memory_mb=config.limits.memory_mb,
-                partitions=config.executor.partitions,
-                point=labels[index],
-                drawn=draws[replicate - first] if draws else None,
+        pattern = RunSpec(
+            run_key="",
+            config=part,
+            seed=_root_seed(config, index),
+            replicate=first,
+            detail=config.ledger.detail,
+            checkpoint_every=Checkpointing.of(load_model(part.model)).checkpoint_every(part, every),
+            times_checkpoints=config.checkpoint.every is None,
+            max_seconds=config.limits.max_seconds or math.inf,
+            memory_mb=config.limits.memory_mb,
+            partitions=config.executor.partitions,
+            point=labels[index],
+        )
+        key_text = _key_text(part, has_draws=bool(draws))
+        by_point.append(PointRuns(index, pattern, range(first, first + count), key_text, given))
+        # All points begin with the same replicate, so two that share any run share their first.
+        key = next(by_point[-1].run_keys(), None)
+        if key is not None and seen.setdefault(key, index) != index:
+            raise ConfigurationError(
+                f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
+                + _apart_from(configs[seen[key]], part)
             )
-            runs.append(PlannedRun(index, spec))
-    return tuple(runs)
+    return PlannedRuns(by_point)
 
 
 def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
@@ -223,14 +214,12 @@ def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
     )
 
 
-def _seeds_of_point(config: ExperimentConfig, index: int, replicates: range) -> list[int]:
-    """Return the seed of each run: the user's own, or else a root seed."""
-    if own := config.experiment.seeds:
-        return [own[replicate] for replicate in replicates]
+def _root_seed(config: ExperimentConfig, index: int) -> int:
+    """Return the seed of a point's runs, unless the user has listed one for each."""
     seed = config.experiment.seed
     if _has_seed_per_point(config):
-        seed = int(content_hash(["seed of a point", seed, index])[:15], 16)
-    return [seed] * len(replicates)
+        return int(content_hash(["seed of a point", seed, index])[:15], 16)
+    return seed
 
 
 def _check_own_seeds(
@@ -274,33 +263,25 @@ def result_relevant(config: ModelSettings) -> dict[str, Any]:
     return load_model(config.model).identity(config)
 
 
-def run_keys(
-    config: ModelSettings, seed: int | Sequence[int], replicates: range, draws: Sequence[str] = ()
-) -> list[str]:
-    """Return the keys of a configuration's runs by replicate: 64 hexadecimal digits each.
+def _key_text(config: ModelSettings, *, has_draws: bool) -> KeyText:
+    """Return the canonical JSON of a point's runs up to their replicate and seed, which come last."""
+    version, mark = load_model(config.model).version(), "\0 the draw"
+    settings = result_relevant(config) | ({DRAWN: mark} if has_draws else {})
+    text = canonical_json({"config": settings, "model": version}).removesuffix("}")
+    if not has_draws:
+        return KeyText(text)
+    before, _, after = text.partition(canonical_json(mark))
+    return KeyText(before, after)
 
-    `seed` is that of all, or of each. `draws` has the canonical JSON of what each has drawn, if anything.
+
+def run_key(config: ModelSettings, seed: int, replicate: int, drawn: Drawn | None = None) -> str:
+    """Return the key of one run: 64 hexadecimal digits.
 
     Raises:
         DataError: a data file is missing.
     """
-    version, mark = load_model(config.model).version(), "\0 the draw"
-    settings = result_relevant(config) | ({DRAWN: mark} if draws else {})
-    content = {"config": settings, "model": version}
-    before = canonical_json(content).removesuffix("}")
-    seeds = repeat(seed) if isinstance(seed, int) else seed
-    first, _, second = before.partition(canonical_json(mark)) if draws else (before, "", "")
-    texts = (
-        f'{first}{drawn}{second},"replicate":{replicate:d},"seed":{each:d}}}'
-        for replicate, each, drawn in zip(replicates, seeds, draws or repeat(""), strict=False)
-    )
-    return [hashlib.sha256(text.encode()).hexdigest() for text in texts]
-
-
-def run_key(config: ModelSettings, seed: int, replicate: int, drawn: Drawn | None = None) -> str:
-    """Return the key of one run, see `run_keys`."""
-    draws = [canonical_json(drawn)] if drawn else []
-    return run_keys(config, seed, range(replicate, replicate + 1), draws)[0]
+    key_text = _key_text(config, has_draws=bool(drawn))
+    return key_text.key(seed, replicate, canonical_json(drawn) if drawn else "")
 
 
 def experiment_key(

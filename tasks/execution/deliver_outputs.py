@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.runs.run_files import RunFiles, Sender
 from quorumlab.sim_core.runs.simulate import Segment
@@ -56,8 +58,9 @@ def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: b
     """
     if pending := delivery.record.pending_runs():
         files = RunFiles(ledger.workspace)
-        results = ledger.results_of([row.run_key for row in ledger.runs_of(name)])
-        for key, own in results.items():
-            for horizon, attempt in own:
-                if (run := files.of(key, horizon, attempt).name) in pending:
-                    delivery.deliver(run, is_last=is_last)
+        keys = keys_in_order(ledger, name)
+        for part in in_parts(keys):
+            for key, own in ledger.results_of(part).items():
+                for horizon, attempt in own:
+                    if (run := files.of(key, horizon, attempt).name) in pending:
+                        delivery.deliver(run, is_last=is_last)

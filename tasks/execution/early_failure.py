@@ -15,13 +15,12 @@ FIRST_RUNS = 10
 class EarlyFailure:
     """Holds back all but the first runs of each point for as long as every run fails alike."""
 
-    def __init__(self, specs: Sequence[RunSpec]) -> None:
-        each = math.ceil(FIRST_RUNS / len({spec.point for spec in specs}))
-        self._first = {
-            spec.run_key
-            for spec in specs
-            if spec.replicate < (FIRST_RUNS if spec.point == specs[0].point else each)
-        }
+    def __init__(self, points: Sequence[Sequence[RunSpec]]) -> None:
+        """`points` has the runs of each point."""
+        self._first_point, self._n_of_others = (
+            points[0][0].point,
+            math.ceil(FIRST_RUNS / len(points)),
+        )
         self._outcomes: set[str | None] = set()
         self._held: list[RunSpec] = []
 
@@ -33,4 +32,8 @@ class EarlyFailure:
             waiting.add(self._held)
             self._held = []
         elif is_first:
-            self._held = waiting.remove(lambda spec: spec.run_key not in self._first)
+            self._held = waiting.remove(self._is_later)
+
+    def _is_later(self, spec: RunSpec) -> bool:
+        n_first = FIRST_RUNS if spec.point == self._first_point else self._n_of_others
+        return spec.replicate >= n_first

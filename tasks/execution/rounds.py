@@ -94,7 +94,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
         return None
     plan = method.plan(asked)
     if plan.replicates is not None:
-        wanted = {run.spec.run_key for run in plan.runs}
+        wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)
         release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
     write_plan(session, plan, session.experiment(), memory=asked.memory)

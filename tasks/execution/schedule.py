@@ -2,6 +2,9 @@
 
 The first replicate of each point shows how long its runs take. Then long runs go first, and short
 ones in batches that shrink towards the end, so that all workers finish together.
+
+The runs of a point are taken from their sequence only when they are next in line. A plan makes each
+run at that moment, so the runs that wait take no memory.
 """
 
 from __future__ import annotations
@@ -12,10 +15,11 @@ import threading
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
-from quorumlab.sim_core.runs.batch import prefix_batches
+from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
@@ -63,6 +67,9 @@ class _Point:
     index: int
     kind: RunKind
     units: deque[Unit] = field(default_factory=deque)
+    """Those that are next in line. There is one as long as any run waits."""
+    later: Sequence[RunSpec] = ()
+    """The runs behind them."""
     n_steps: int = 0
     n_taken: int = 0
     """Units that were handed out."""
@@ -84,15 +91,15 @@ class Schedule:
 
     def __init__(
         self,
-        specs: Sequence[RunSpec],
+        points: Sequence[Sequence[RunSpec]],
         n_workers: int,
         *,
         checks_seed: bool = False,
         needs: Needs | None = None,
     ):
-        """With `checks_seed`, one run is marked to be repeated; see `_with_check`."""
+        """`points` has the runs of each point. For `checks_seed`, see `_with_check`."""
         self.pace, self._needs = Pace(), needs or Needs()
-        self._unit_runs = _unit_runs(specs, n_workers)
+        self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
         self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
         """A heap for each kind of run, in which a point's earlier ranks stay."""
@@ -103,8 +110,12 @@ class Schedule:
         """A longer experiment need not end as evenly."""
         self.batch_seconds = 0.0
         """What the latest batch is meant to take."""
-        self._unchecked = specs[-1].point if checks_seed else None
-        self.add(specs)
+        self._unchecked = points[-1][0].point if checks_seed else None
+        if may_share_steps([runs[0] for runs in points]):
+            self.add(chain.from_iterable(points))
+        else:
+            for runs in points:
+                self._add_point(runs)
         largest = max(len(unit) for point in self._points.values() for unit in point.units)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
         """The size of the largest batch."""
@@ -115,12 +126,7 @@ class Schedule:
     def add(self, specs: Iterable[RunSpec]) -> None:
         """Let runs wait. Those with common steps before an intervention stay together."""
         for group in prefix_batches(list(specs)):
-            label = group[0].point
-            if label not in self._points:
-                self._points[label] = _Point(
-                    len(self._points), self._needs.kind_of(group[0].config)
-                )
-            point = self._points[label]
+            label, point = group[0].point, self._point_of(group[0])
             is_new = not point.units
             if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
                 point.units.append([])
@@ -129,11 +135,35 @@ class Schedule:
             if is_new:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
+    def _add_point(self, runs: Sequence[RunSpec]) -> None:
+        """Let all runs of a new point wait."""
+        first = runs[0]
+        point = self._point_of(first)
+        point.later, point.n_steps = runs, len(runs) * first.steps
+        self._n_runs += len(runs)
+        self._line_up(point)
+        heapq.heappush(self._ranks[point.kind], (point.rank, first.point))
+
+    def _point_of(self, spec: RunSpec) -> _Point:
+        if spec.point not in self._points:
+            self._points[spec.point] = _Point(len(self._points), self._needs.kind_of(spec.config))
+        return self._points[spec.point]
+
+    def _line_up(self, point: _Point) -> None:
+        """Make a unit of a point's next runs, if it has none."""
+        if point.later and not point.units:
+            point.units.append(list(point.later[: self._unit_runs]))
+            point.later = point.later[self._unit_runs :]
+
+    def _n_units(self, point: _Point) -> int:
+        return len(point.units) + math.ceil(len(point.later) / self._unit_runs)
+
     def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
         """Take some of the waiting runs away, and return them."""
-        specs = [spec for point in self._points.values() for unit in point.units for spec in unit]
+        specs: list[RunSpec] = []
         for point in self._points.values():
-            point.units, point.n_steps = deque(), 0
+            specs += chain(*point.units, point.later)
+            point.units, point.later, point.n_steps = deque(), (), 0
         self._n_runs, self._seconds = 0, 0.0
         self.add(spec for spec in specs if not is_removed(spec))
         return list(filter(is_removed, specs))
@@ -143,9 +173,9 @@ class Schedule:
         self._learn()
         return int(
             sum(
-                len(point.units)
+                self._n_units(point)
                 if point.step_seconds is None
-                else min(len(point.units), point.n_steps * point.step_seconds / MAX_SECONDS)
+                else min(self._n_units(point), point.n_steps * point.step_seconds / MAX_SECONDS)
                 for point in self._points.values()
             )
         )
@@ -202,7 +232,12 @@ class Schedule:
             return []
         if point.run_seconds >= LONG_SECONDS or point.kind != kind:
             return []
-        unit, self._unchecked = point.units.pop(), None
+        self._unchecked = None
+        if point.later:
+            start = (len(point.later) - 1) // self._unit_runs * self._unit_runs
+            unit, point.later = list(point.later[start:]), point.later[:start]
+        else:
+            unit = point.units.pop()
         self._count(point, unit, -1)
         return [*unit[:-1], replace(unit[-1], is_checked=True)]
 
@@ -230,6 +265,7 @@ class Schedule:
             unit = unit[:max_runs]
         self._count(point, unit, -1)
         point.n_taken += 1
+        self._line_up(point)
         if point.units:
             heapq.heapreplace(self._ranks[point.kind], (point.rank, label))
         return unit
@@ -241,12 +277,12 @@ class Schedule:
         self._seconds += n_steps * (point.step_seconds or 0.0)
 
 
-def _unit_runs(specs: Sequence[RunSpec], n_workers: int) -> int:
+def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:
     """Return how many replicates should advance together, so that each worker gets as many."""
-    points = {id(spec.config): spec for spec in specs}.values()
-    together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in points))
+    firsts = [runs[0] for runs in points]
+    together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in firsts))
     if together == 1:
         return 1
-    each = len(specs) / n_workers
+    each = sum(map(len, points)) / n_workers
     most = min(MAX_TOGETHER, max(together, math.ceil(each / BATCHES_PER_WORKER)))
     return math.ceil(each / math.ceil(each / most))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections import deque
 from collections.abc import Callable
 
@@ -19,8 +20,10 @@ class SharedRuns:
         self._session, self._ended = session, ended
         self._awaited: deque[RunSpec] = deque()
         self._announced: set[str] = set()
-        self.finished: list[RunSpec] = []
-        """Those whose results have come."""
+        self._counting = threading.Lock()
+        self.last_finished: RunSpec | None = None
+        self.finished_steps = 0
+        """The steps of the runs whose results have come."""
 
     def __bool__(self) -> bool:
         return bool(self._awaited)
@@ -28,8 +31,10 @@ class SharedRuns:
     def add(self, standing: Standing) -> None:
         """Note what other commands have finished, and what they are busy with."""
         self._awaited.extend(spec for spec, _ in standing.awaited)
-        self.finished += standing.finished
         for spec in standing.finished:
+            with self._counting:
+                self.last_finished = spec
+                self.finished_steps += spec.steps
             self._ended(spec)
             self._session.listener.reused(spec.run_key)
 

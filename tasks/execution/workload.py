@@ -44,10 +44,11 @@ class Workload:
     """The runs of a round that are not over. Thread-safe."""
 
     def __init__(
-        self, specs: Sequence[RunSpec] = (), clock: Callable[[], float] = time.monotonic
+        self, points: Sequence[Sequence[RunSpec]] = (), clock: Callable[[], float] = time.monotonic
     ) -> None:
+        """`points` has the runs of each point."""
         self._clock, self._lock = clock, threading.Lock()
-        self._n_left = Counter(spec.point for spec in specs)
+        self._n_left = Counter({runs[0].point: len(runs) for runs in points})
         self._seconds, self._n_timed = (
             defaultdict[str, float](float),
             defaultdict[str, float](float),

@@ -12,6 +12,7 @@ from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.ledger.run_queries import has_any_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.plan import Plan
 
@@ -25,10 +26,9 @@ def asked_before(ledger: Ledger, config: ExperimentConfig, plan: Plan) -> frozen
     wanted, found = _extremes(config.model_dump(mode="json")), set[str]()
     if not wanted:
         return frozenset()
-    keys = {run.spec.run_key for run in plan.runs}
     for stored in ledger.experiments():
         common = (wanted - found) & _extremes(stored.config)
-        if common and any(row.run_key in keys for row in ledger.runs_of(stored.name)):
+        if common and has_any_of(ledger, stored.name, plan.runs.run_keys()):
             found |= common
     return frozenset(found)
 

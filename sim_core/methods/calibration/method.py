@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from typing import Any, NoReturn
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
@@ -73,7 +73,7 @@ class CalibrationMethod(Method):
         medians = first_draw(self.config, configs, [point.label for point in points])
         return Round(points, draws=[medians], title="trying the model")
 
-    def stored_round(self, points: Sequence[Point], rows: Sequence[RunRow]) -> Round:
+    def stored_round(self, points: Sequence[Point], rows: Iterable[RunRow]) -> Round:
         """Return the values that these runs have drawn."""
         draws = {row.replicate: row.config[DRAWN] for row in rows}
         span = range(min(draws), max(draws) + 1)

@@ -10,6 +10,7 @@ from typing import Any
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.reuse import changed_inputs
@@ -52,7 +53,7 @@ def continued(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentCo
             then = version_of(place.folder, experiment.config)
             if then is None or not _differ_by_outputs(ledger, then, today):
                 continue
-            has_results = all(row.has_result for row in ledger.runs_of(experiment.name))
+            has_results = not has_run(ledger, experiment.name, LACKS_RESULT)
             if (has_results and experiment.state not in ENDED) or not outdated(then, then.root):
                 return config.with_settings({key: experiment.config[key] for key in OF_THE_VERSION})
     return config

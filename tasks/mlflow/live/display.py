@@ -15,6 +15,7 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUnwatched, ServiceUnavailable
 from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.run_queries import IS_UNPUBLISHED, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.tasks.mlflow.additions import (
@@ -242,7 +243,7 @@ def end_runs(ledger: Ledger, file: Path) -> None:
 
 def _awaits_publication(ledger: Ledger, began: str) -> bool:
     return any(
-        each.state not in ENDED or not all(row.published for row in ledger.runs_of(each.name))
+        each.state not in ENDED or has_run(ledger, each.name, IS_UNPUBLISHED)
         for each in ledger.experiments()
         if repr(each.created_at) == began
     )

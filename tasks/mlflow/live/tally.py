@@ -12,6 +12,7 @@ from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.analysis.units import UNITS, common_units
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.run_queries import keys_in_order
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, from_json
@@ -51,7 +52,10 @@ class Tally:
         self.points: dict[int, PointTally] = {}
         self.states = Counter[str]()
         self._state_of: dict[str, str] = {}
-        self._unread: set[str] = set()
+        self._unread: dict[str, None] = {}
+        self._has_read_all = False
+        self._ended: set[int] = set()
+        """The points that `read` is to return. They are kept if it fails halfway."""
         self._metrics: dict[str, None] = {}
         self._meanings = Meanings()
         self._with_units: dict[str, RunRow] = {}
@@ -59,10 +63,18 @@ class Tally:
 
     def read(self, changed: Iterable[str]) -> list[int]:
         """Read the runs with these keys, or all at first. Return the points in which runs have ended."""
-        self._unread.update(key for key in changed if self._state_of.get(key) != State.FINISHED)
-        parts = in_parts(list(self._unread)) if self._state_of else [None]
-        rows = [row for keys in parts for row in self.ledger.runs_of(self.name, keys=keys)]
-        rows.sort(key=lambda row: (row.point, row.replicate))
+        self._unread |= dict.fromkeys(changed)
+        unread = list(self._unread) if self._has_read_all else keys_in_order(self.ledger, self.name)
+        for keys in in_parts(unread):
+            self._read([key for key in keys if self._state_of.get(key) != State.FINISHED])
+        self._unread.clear()
+        self._has_read_all = bool(self._state_of)
+        ended, self._ended = self._ended, set()
+        return sorted(ended)
+
+    def _read(self, keys: Sequence[str]) -> None:
+        """Add some runs. Only so many are in memory at once."""
+        rows = self.ledger.runs_of(self.name, keys=keys)
         firsts = {row.point: row for row in reversed(rows) if row.point not in self.points}
         needed = [row for row in rows if self._is_in_mean(row) or firsts.get(row.point) is row]
         for row, record in zip(needed, self._records(needed), strict=True):
@@ -74,8 +86,7 @@ class Tally:
                 self._meanings = record.meanings
         for row in rows:
             self._count(row)
-        self._unread.clear()
-        return list(dict.fromkeys(row.point for row in rows if row.state in ENDED))
+        self._ended.update(row.point for row in rows if row.state in ENDED)
 
     def main_keys(self) -> dict[str, str]:
         """Return MLflow's key of each main metric."""

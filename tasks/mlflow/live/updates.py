@@ -29,7 +29,8 @@ class _Changes:
 
     def __init__(self, listener: ProgressListener) -> None:
         self._listener, self._keys = listener, deque[str]()
-        self._planned: set[str] = set()
+        self._n_replicates: dict[int, int] | None = None
+        """Of each point, in the plan of the last round."""
         self.n_planned = self.n_points = 0
         self.has_simulated = False
 
@@ -37,9 +38,13 @@ class _Changes:
         return getattr(self._listener, name)
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        new = {run.spec.run_key for run in plan.runs} - self._planned
-        self._planned |= new
-        self._keys.extend(new)
+        """Keep the keys that a round adds. The first update reads all runs, so it needs none."""
+        if self._n_replicates is not None:
+            for runs in plan.runs.by_point:
+                is_whole = plan.replicates is None  # or the plan has only the runs of its round
+                n_known = self._n_replicates.get(runs.point, 0) if is_whole else 0
+                self._keys.extend(runs[n_known:].run_keys())
+        self._n_replicates = {runs.point: len(runs) for runs in plan.runs.by_point}
         self.n_planned = plan.n_in_all or len(plan.runs)
         self.n_points = len(plan.labels)
         self._listener.planned(plan, committed)

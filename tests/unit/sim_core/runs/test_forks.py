@@ -166,15 +166,17 @@ def test_run_resumes_and_grows_across_its_fork(branch: MakeSpec, policy: str):
 
 
 def test_batches_keep_runs_with_shared_steps_together(branch: MakeSpec):
-    specs = [branch(policy, replicate=replicate) for policy in POLICIES for replicate in range(3)]
-    waiting = Schedule(specs, n_workers=3)
+    points = [
+        [branch(policy, replicate=replicate) for replicate in range(3)] for policy in POLICIES
+    ]
+    waiting = Schedule(points, n_workers=3)
     batches = [waiting.take(3) for _ in range(3)]
     assert not waiting
     assert [{spec.replicate for spec in batch.specs} for batch in batches] == [{0}, {1}, {2}]
 
 
 def test_branches_are_not_split_to_occupy_more_workers(branch: MakeSpec):
-    waiting = Schedule([branch(policy) for policy in POLICIES], n_workers=8)
+    waiting = Schedule([[branch(policy)] for policy in POLICIES], n_workers=8)
     assert len(waiting.take(8, waiting.most_runs).specs) == len(POLICIES)
 
 

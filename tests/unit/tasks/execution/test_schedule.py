@@ -3,6 +3,7 @@
 import heapq
 from collections import Counter
 from dataclasses import replace
+from itertools import chain
 from types import SimpleNamespace
 
 import pytest
@@ -19,9 +20,8 @@ SETTINGS = ExternalSettings.model_validate({"program": "m.py:f", "simulation": {
 
 def runs_of(n_points, n_replicates):
     return [
-        RunSpec(f"{point}-{replicate}", SETTINGS, 1, replicate, point=str(point))
+        [RunSpec(f"{point}-{n}", SETTINGS, 1, n, point=str(point)) for n in range(n_replicates)]
         for point in range(n_points)
-        for replicate in range(n_replicates)
     ]
 
 
@@ -50,7 +50,7 @@ def execute(seconds, n_replicates, n_workers):
 )
 def test_every_run_is_handed_out_once_and_one_is_checked(seconds, n_replicates, n_workers):
     done = execute(seconds, n_replicates, n_workers)
-    planned = runs_of(len(seconds), n_replicates)
+    planned = chain(*runs_of(len(seconds), n_replicates))
     assert Counter(spec.run_key for spec in done.specs) == Counter(s.run_key for s in planned)
     assert len(done.checked) == 1
 
@@ -88,7 +88,7 @@ def test_runs_that_were_held_back_return():
     assert (len(first), len(held), len(waiting)) == (1, 6, 3)
     waiting.add(held)
     rest = [waiting.take(1, max_runs=1).specs[0].run_key for _ in range(9)]
-    assert sorted([first[0].run_key, *rest]) == [spec.run_key for spec in runs_of(2, 5)]
+    assert sorted([first[0].run_key, *rest]) == [spec.run_key for spec in chain(*runs_of(2, 5))]
 
 
 def test_demand_is_a_worker_for_each_long_run_and_each_minute_of_short_ones():
@@ -107,9 +107,10 @@ def test_executor_can_ask_for_shorter_batches():
 
 def test_batches_of_quick_runs_are_large_and_of_equal_resources():
     large = ExternalSettings.model_validate(SETTINGS.model_dump() | {"resources": {"cpus": 2}})
-    specs = [replace(s, config=large) if int(s.point) % 2 else s for s in runs_of(4, 10)]
+    points = runs_of(4, 10)
+    points[1::2] = [[replace(spec, config=large) for spec in runs] for runs in points[1::2]]
     needs = Needs(by_point=lambda point: RunKind(point.resources.cpus))
-    waiting = Schedule(specs, 2, checks_seed=True, needs=needs)
+    waiting = Schedule(points, 2, checks_seed=True, needs=needs)
     for point in "0123":
         waiting.pace.add(point, 0.001, 1)
     batches = [[spec.config.resources.cpus for spec in waiting.take(2).specs] for _ in range(2)]

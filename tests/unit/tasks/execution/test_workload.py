@@ -13,7 +13,7 @@ def runs_of(point, n):
 
 def test_each_point_has_its_own_pace_and_a_hung_run_is_left_out():
     now, short, long = 0, runs_of("short", 11), runs_of("long", 4)
-    workload = Workload(short + long, lambda: now)
+    workload = Workload([short, long], lambda: now)
     assert str(workload.activity()) == "0 executing, 15 waiting for a worker"
     workload.place(0, "a", [(run, 0) for run in short])
     workload.place(1, "b", [(run, 0) for run in long])
@@ -32,7 +32,7 @@ def test_each_point_has_its_own_pace_and_a_hung_run_is_left_out():
 
 def test_compiling_is_said_and_makes_no_run_late_or_slow():
     now, runs = 0, runs_of("p", 4)
-    workload = Workload(runs, lambda: now)
+    workload = Workload([runs], lambda: now)
     workload.place(0, "a", [(run, 0) for run in runs])
     now = 2
     workload.end(runs[0], 0, is_finished=True)
@@ -47,7 +47,7 @@ def test_compiling_is_said_and_makes_no_run_late_or_slow():
 
 def test_a_resumed_run_counts_only_its_own_steps():
     now, runs = 0, runs_of("p", 3)
-    workload = Workload(runs, lambda: now)
+    workload = Workload([runs], lambda: now)
     workload.place(0, "a", [(runs[0], 80)])
     now = 10
     workload.hear(0, Heartbeat(("p0",), 10, Look(90, str)))

@@ -1,0 +1,47 @@
+"""How far the runs of a round have come before it is simulated."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from quorumlab.sim_core.ledger.experiments import LINKS
+from quorumlab.sim_core.ledger.resume_steps import kept_steps
+from quorumlab.sim_core.ledger.run_queries import HAS_BEGUN, each_run, parts_of
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.tasks.session import Session
+
+
+@dataclass
+class StoredProgress:
+    """What the ledger has of a round. It keeps nothing for a run that has its result."""
+
+    missing: PlannedRuns
+    """The runs without a result."""
+    resumed_steps: dict[str, int] = field(default_factory=dict)
+    """The steps that some of those need not repeat, by run key."""
+    has_checked_seed: bool = False
+    is_untouched: bool = True
+    """Whether no run has begun or ended."""
+
+
+def announce_round(session: Session, plan: Plan) -> StoredProgress:
+    """Read how far a round has come, and tell the session's listener and telemetry."""
+    ledger, found = session.ledger, StoredProgress(plan.runs)
+    may_resume = getattr(session.config, "checkpoints", None) is not False
+    conditions = [HAS_BEGUN]
+    if (replicates := plan.replicates) is not None:
+        conditions.append(LINKS.replicate.between(replicates.start, replicates.stop - 1))
+    finished: dict[str, int] = {}
+    for rows in parts_of(each_run(ledger, session.name, *conditions)):
+        found.has_checked_seed |= any("reproducible" in row.details for row in rows)
+        found.is_untouched &= all(row.state == State.PLANNED for row in rows)
+        finished |= kept_steps(ledger, [row for row in rows if row.has_result])
+        if may_resume:
+            unfinished = [row for row in rows if not row.has_result]
+            found.resumed_steps |= kept_steps(ledger, unfinished, session.checkpoints)
+    found.missing = plan.runs.without(finished)
+    session.telemetry.planned(plan.n_in_all or len(plan.runs))
+    session.listener.planned(plan, finished | found.resumed_steps)
+    return found
