@@ -68,12 +68,16 @@ class _Point:
     kind: RunKind
     units: deque[Unit] = field(default_factory=deque)
     """Those that are next in line. There is one as long as any run waits."""
-    later: Sequence[RunSpec] = ()
-    """The runs behind them."""
+    runs: Sequence[RunSpec] = ()
+    later: range = range(0)
+    """The places of those among `runs` that wait behind the units."""
     n_steps: int = 0
     n_taken: int = 0
     """Units that were handed out."""
     step_seconds: float | None = None
+
+    def unit_of(self, places: range) -> Unit:
+        return [self.runs[place] for place in places]
 
     @property
     def run_seconds(self) -> float:
@@ -139,7 +143,7 @@ class Schedule:
         """Let all runs of a new point wait."""
         first = runs[0]
         point = self._point_of(first)
-        point.later, point.n_steps = runs, len(runs) * first.steps
+        point.runs, point.later, point.n_steps = runs, range(len(runs)), len(runs) * first.steps
         self._n_runs += len(runs)
         self._line_up(point)
         heapq.heappush(self._ranks[point.kind], (point.rank, first.point))
@@ -152,7 +156,7 @@ class Schedule:
     def _line_up(self, point: _Point) -> None:
         """Make a unit of a point's next runs, if it has none."""
         if point.later and not point.units:
-            point.units.append(list(point.later[: self._unit_runs]))
+            point.units.append(point.unit_of(point.later[: self._unit_runs]))
             point.later = point.later[self._unit_runs :]
 
     def _n_units(self, point: _Point) -> int:
@@ -162,8 +166,8 @@ class Schedule:
         """Take some of the waiting runs away, and return them."""
         specs: list[RunSpec] = []
         for point in self._points.values():
-            specs += chain(*point.units, point.later)
-            point.units, point.later, point.n_steps = deque(), (), 0
+            specs += chain(*point.units, point.unit_of(point.later))
+            point.units, point.later, point.n_steps = deque(), range(0), 0
         self._n_runs, self._seconds = 0, 0.0
         self.add(spec for spec in specs if not is_removed(spec))
         return list(filter(is_removed, specs))
@@ -235,7 +239,7 @@ class Schedule:
         self._unchecked = None
         if point.later:
             start = (len(point.later) - 1) // self._unit_runs * self._unit_runs
-            unit, point.later = list(point.later[start:]), point.later[:start]
+            unit, point.later = point.unit_of(point.later[start:]), point.later[:start]
         else:
             unit = point.units.pop()
         self._count(point, unit, -1)

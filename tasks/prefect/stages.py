@@ -6,7 +6,8 @@ The functions are in modules of their own, so that `orchestrator=none` does not 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from types import MappingProxyType
 from typing import Any
 
 from prefect import State, Task, get_run_logger, task
@@ -73,12 +74,12 @@ def task_of(function: Callable[..., Any]) -> Task[..., Any]:
 )
 def simulate_in_batch(
     index: int, batch: Batch, context: BatchContext
-) -> dict[str, Execution] | State[Any]:
+) -> Mapping[str, Execution] | State[Any]:
     """Execute a batch, see `simulate_batch`. If runs fail, the task fails with `BatchHasFailures`."""
     del index
     done = simulate_batch(batch, context, BothLogs(get_run_logger()))
     if not (errors := [context.errors[key] for key in done if key in context.errors]):
-        return done
+        return MappingProxyType(done)  # of a dict, Prefect would remember every value
     message = f"{len(errors)} of {len(done)} runs failed: {errors[0]}"
     return Failed(message=message, data=BatchHasFailures(done))
 
