@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Console
 
 from quorumlab.flows.batch_results import BatchResults
-from quorumlab.flows.commands.run import launch_study
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.environment import CallersOutput
+from quorumlab.flows.launch import launch_study
 from quorumlab.flows.load_results import experiments, load
 from quorumlab.flows.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.notebook.progress import NotebookProgress

@@ -14,10 +14,10 @@ from prefect import get_run_logger
 from prefect.runtime import flow_run
 from rich.console import Console
 
-from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
-from quorumlab.flows.flow_run import attending, run_in_flow
+from quorumlab.flows.flow_run import FlowWork, attending, run_in_flow
+from quorumlab.flows.launch import Naming, prepare
 from quorumlab.flows.run_names import free_name, given_name
 from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.slurm.submit import results_of, submit
@@ -28,12 +28,13 @@ from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
-from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
-from quorumlab.tasks.history.generated_names import named_apart, with_name
+from quorumlab.tasks.history.generated_names import name_apart, with_name
+from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
 from quorumlab.tasks.prefect.flow_run_states import experiment_of_earlier_try, mark_flow_run
-from quorumlab.tasks.session import LISTENER, ProgressListener, Session
+from quorumlab.tasks.session import ProgressListener, Session
 
 
 def tell_flow(text: str) -> None:
@@ -80,7 +81,7 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
 def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | None = None) -> str:
     """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
     with named_after(run_name, config) as named:
-        return _run(named, points)
+        return run_prepared(prepare_in_flow(named, points))
 
 
 @contextmanager
@@ -99,33 +100,30 @@ def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[Expe
             yield with_name(config, name)
 
 
-def _run(config: ExperimentConfig, points: list[Point]) -> str:
+def prepare_in_flow(
+    config: ExperimentConfig, points: list[Point], naming: Naming = name_apart
+) -> NamedPlan:
+    """Plan and name an experiment, also while a job on another host has the ledger."""
     with accepting_snapshot():
-        config = named_apart(config, points)
-        plan, _ = check_before_start(config, points)
+        return prepare(config, points, naming=naming)
+
+
+def run_prepared(named: NamedPlan) -> str:
+    """Run an experiment as the work of the current flow run, and return its name.
+
+    With `executor=slurm`, a job runs it while this flow waits, and the flow then reports its results.
+    """
+    config, plan, listener = named.config, named.plan, _FormListener()
     tell_flow(f"Experiment {plan.name}: {len(plan.labels)} points, {len(plan.runs)} runs")
-    token = LISTENER.set(_FormListener())
-    try:
-        if config.executor.kind == "slurm":
-            with run_in_job(config, points, plan) as named:
-                run_in_flow(named, points, execute=False, name=named.experiment.name)
-        else:
-            run_in_flow(config, points, execute=True, name=plan.name)
-    finally:
-        LISTENER.reset(token)
-    return plan.name
-
-
-@contextmanager
-def run_in_job(
-    config: ExperimentConfig, points: list[Point], plan: Plan
-) -> Iterator[ExperimentConfig]:
-    """Let SLURM run an experiment while this flow waits. Yield the configuration for its report."""
+    if config.executor.kind != "slurm":
+        run_in_flow(FlowWork.of(named, listener))
+        return plan.name
     mark_flow_run(open_workspace(config.workspace).folder, plan.name)
     with accepting_snapshot():
-        job = submit(config, points, plan)
+        job = submit(config, named.points, plan)
     with results_of(job, tell_flow):
-        yield with_name(config, job.name)
+        run_in_flow(FlowWork(job.name, with_name(config, job.name), named.points, listener))
+    return plan.name
 
 
 class _FormListener(ProgressListener):

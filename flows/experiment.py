@@ -24,10 +24,12 @@ from quorumlab.tasks.execution.failures import can_debug, debug_command
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.history.earlier_results import compare_with_old, predecessors
 from quorumlab.tasks.history.generated_names import with_name
+from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.history.start_over import rename_if_outdated
 from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.monitoring.utilisation import LITTLE
+from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import publish, publish_ahead
@@ -45,6 +47,7 @@ def run_experiment(
     orchestrator: Orchestrator | None = None,
     *,
     execute: bool = True,
+    listener: ProgressListener | None = None,
 ) -> Outcome:
     """Run every replicate of every point that has no result yet, and publish the results.
 
@@ -55,17 +58,34 @@ def run_experiment(
         ServiceUnavailable: a service that is needed does not start.
         RunFailed: a run failed, or broke the protocol.
     """
-    stages = orchestrator or Orchestrator()
     if not execute:
         name = config.experiment.name or plan_experiment(config, points).name
-        return expect_finished(report_experiment(name, config, stages))
-    config, points = renewed(config, points)  # Prefect may have stored them with an older release
-    plan = stages.run(plan_experiment, config, points)
-    kept = rename_if_outdated(config, plan)
+        return expect_finished(report_experiment(name, config, orchestrator, listener=listener))
+    return run_named(unchecked_plan(config, points), orchestrator, listener=listener)
+
+
+def unchecked_plan(config: ExperimentConfig, points: Sequence[Point]) -> NamedPlan:
+    """Return the plan for a caller who has not come through `flows.launch`. No ledger is asked yet."""
+    config, points = renewed(config, points)  # an older release may have stored them
+    return NamedPlan(config, points, plan_experiment(config, points))
+
+
+def run_named(
+    named: NamedPlan,
+    orchestrator: Orchestrator | None = None,
+    *,
+    listener: ProgressListener | None = None,
+) -> Outcome:
+    """Do what `run_experiment` does, for an experiment that has its plan and its name."""
+    config, stages = named.config, orchestrator or Orchestrator()
+    plan = stages.run(plan_experiment, config, named.points, named.first)
+    may_start_over = named.use is None or named.use.way == Way.START_OVER
+    kept = rename_if_outdated(config, plan) if may_start_over else None
     with (
-        open_session(plan.name, config, log=stages.log) as session,
-        ending_left_runs(session.workspace.folder, session.note),
+        open_session(plan.name, config, listener=listener, log=stages.log) as opened,
+        ending_left_runs(opened.workspace.folder, opened.note),
     ):
+        session = replace(opened, as_submitted=named.as_submitted)
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
         before = predecessors(session)

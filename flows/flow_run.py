@@ -6,7 +6,7 @@ import json
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
 
@@ -21,7 +21,7 @@ from prefect.settings import (
 from prefect.utilities.annotations import opaque
 
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
-from quorumlab.flows.experiment import run_experiment
+from quorumlab.flows.experiment import expect_finished, report_experiment, run_named, unchecked_plan
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
@@ -40,6 +40,7 @@ from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect import stages as prefect_tasks
@@ -47,7 +48,7 @@ from quorumlab.tasks.prefect.answer_artifact import clear_page
 from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_outcome
 from quorumlab.tasks.prefect.flow_run_states import FLOW, mark_flow_run
 from quorumlab.tasks.prefect.stages import BothLogs
-from quorumlab.tasks.session import LISTENER, LOG
+from quorumlab.tasks.session import LOG, ProgressListener
 
 MAX_RECORD_BYTES = 400_000
 """By default, a Prefect server refuses parameters of more than 512 KiB."""
@@ -56,9 +57,11 @@ MAX_RECORD_BYTES = 400_000
 class PrefectOrchestrator(Orchestrator):
     """Runs stages and batches as tasks of the current flow run."""
 
-    def __init__(self, workspace: Path | None = None) -> None:
+    def __init__(
+        self, workspace: Path | None = None, listener: ProgressListener | None = None
+    ) -> None:
         """With the experiment's `workspace`, the answer has links to MLflow."""
-        self._workspace = workspace
+        self._workspace, self._listener = workspace, listener or ProgressListener()
         self._progress: ProgressArtifact | None = None
 
     @property
@@ -92,7 +95,7 @@ class PrefectOrchestrator(Orchestrator):
             show_outcome(outcome, get_run_logger(), self._links(outcome))
         except (httpx.HTTPError, ServiceUnavailable) as error:
             unseen = str(PrefectUnseen(what="tables", reason=error))
-            LISTENER.get().warn(unseen)
+            self._listener.warn(unseen)
             LOG.warning("%s", unseen)
 
     def _links(self, outcome: Outcome) -> dict[str, str]:
@@ -111,23 +114,47 @@ class PrefectOrchestrator(Orchestrator):
             self._progress = None
 
 
-class FlowOutcome:
-    """The outcome of a flow, kept here in case Prefect's server is down."""
+@dataclass
+class FlowWork:
+    """What a flow run is to do, and how that has gone. It is kept here in case Prefect's server is down."""
 
-    has_begun = False
+    name: str
+    config: ExperimentConfig
+    points: Sequence[Point]
+    listener: ProgressListener
+    named: NamedPlan | None = None
+    """The runs to execute. Without them, the results in the ledger are reported."""
+    has_begun: bool = False
     error: BaseException | None = None
 
+    @classmethod
+    def of(cls, named: NamedPlan, listener: ProgressListener) -> FlowWork:
+        """Return the work of running an experiment."""
+        return cls(named.name, named.config, named.points, listener, named)
 
-OUTCOME: ContextVar[FlowOutcome] = ContextVar("outcome")
+
+def _work_of(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    listener: ProgressListener | None,
+    *,
+    execute: bool,
+) -> FlowWork:
+    listener = listener or ProgressListener()
+    if execute:
+        return FlowWork.of(unchecked_plan(config, points), listener)
+    name = config.experiment.name or plan_experiment(config, points).name
+    return FlowWork(name, config, points, listener)
 
 
 def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
-    """Run an experiment that this process has composed as a flow, or as a subflow of the current one.
+    """Run an experiment that this process has composed as a flow, or as a subflow of the current one."""
+    _call_flow(_work_of(config, points, None, execute=execute))
 
-    The parameters of its flow run are a record only, which is shortened to what any server accepts.
-    """
-    name = config.experiment.name or plan_experiment(config, points).name
-    composed = config, points
+
+def _call_flow(work: FlowWork) -> None:
+    """The parameters of the flow run are a record only, which is shortened to what any server accepts."""
+    config = work.config
 
     @flow(
         name=FLOW,
@@ -135,14 +162,14 @@ def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: boo
         persist_result=False,
     )
     def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
-        del config, points
+        del name, config, points
         with attending():
-            run_in_flow(*composed, name=name, execute=execute)
+            run_in_flow(work)
 
-    record = config.model_dump(mode="json"), [point.model_dump(mode="json") for point in points]
+    record = config.model_dump(mode="json"), [each.model_dump(mode="json") for each in work.points]
     if len(json.dumps(record)) > MAX_RECORD_BYTES:
         record = config.model_dump(mode="json", include={"workspace", "experiment"}), []
-    recorded(name, *record)
+    recorded(work.name, *record)
 
 
 @contextmanager
@@ -156,46 +183,61 @@ def attending() -> Iterator[None]:
         yield
 
 
-def run_in_flow(
-    config: ExperimentConfig, points: Sequence[Point], *, execute: bool, name: str | None = None
-) -> None:
-    """Run an experiment as the work of the current flow run. `name` is that of its plan, if it is known."""
+def run_in_flow(work: FlowWork) -> None:
+    """Do the work as that of the current flow run."""
+    config, listener = work.config, work.listener
     prepare_environment(config.workspace)
-    mark_flow_run(open_workspace(config.workspace).folder, name)
-    outcome = OUTCOME.get(FlowOutcome())
-    outcome.has_begun = True
+    mark_flow_run(open_workspace(config.workspace).folder, work.name)
+    stages = PrefectOrchestrator(config.workspace, listener)
+    work.has_begun = True
     try:
-        run_experiment(config, points, PrefectOrchestrator(config.workspace), execute=execute)
+        if work.named is None:
+            expect_finished(report_experiment(work.name, config, stages, listener=listener))
+        else:
+            run_named(work.named, stages, listener=listener)
     except BaseException as error:  # Ctrl-C, too
-        outcome.error = error
+        work.error = error
         raise
     with suppress(ServiceUnavailable):
         expect_server()
         return
-    LISTENER.get().stage("waiting for Prefect's server, two minutes at most")
+    listener.stage("waiting for Prefect's server, two minutes at most")
 
 
-@logged_in()
-def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
+def run_as_flow(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    *,
+    execute: bool = True,
+    listener: ProgressListener | None = None,
+) -> None:
     """Run the flow in this process. The work continues if Prefect's server stops.
 
     Raises:
         ServiceUnavailable: the server does not answer at the beginning.
         QuorumlabError: as `run_experiment`.
     """
+    _run_as_flow(_work_of(config, points, listener, execute=execute))
+
+
+def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
+    """Do what `run_as_flow` does, for an experiment that has its plan and its name."""
+    _run_as_flow(FlowWork.of(named, listener))
+
+
+@logged_in()
+def _run_as_flow(work: FlowWork) -> None:
     expect_server()
-    outcome = FlowOutcome()
-    OUTCOME.set(outcome)
     # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a second.
     quiet = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
     try:
         with temporary_settings(quiet):
-            call_flow(config, points, execute=execute)
+            _call_flow(work)
     except httpx.HTTPError as error:
         UNDELIVERABLE.set()
-        if not outcome.has_begun or isinstance(outcome.error, httpx.HTTPError):
+        if not work.has_begun or isinstance(work.error, httpx.HTTPError):
             place, reason = get_current_settings().api.url, shortened(str(error), 400)
             raise PrefectUnreachable(place=place, reason=reason) from error
-        LISTENER.get().warn(str(PrefectLost()))
-        if outcome.error is not None:
-            raise outcome.error from None
+        work.listener.warn(str(PrefectLost()))
+        if work.error is not None:
+            raise work.error from None

@@ -9,7 +9,7 @@ from pydantic import Field
 from rich.console import Console
 
 from quorumlab.flows.benchmarks.cases import SCHEDULED_NAMES
-from quorumlab.flows.commands.clean import clean_workspace
+from quorumlab.flows.clean_up import clean_workspace
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.commands.replay import replay_run
 from quorumlab.flows.deployed import compose_for_worker, deployed, run_command, run_composed

@@ -9,11 +9,16 @@ from prefect.context import FlowRunContext
 from prefect.runtime import flow_run
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
-from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.registered import refuse_untrusted
-from quorumlab.flows.deployed import deployed, named_after, run_in_job, tell_flow
+from quorumlab.flows.deployed import deployed, run_composed, tell_flow
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.flow_run import PrefectOrchestrator, call_flow, run_as_flow, run_in_flow
+from quorumlab.flows.flow_run import (
+    FlowWork,
+    PrefectOrchestrator,
+    call_flow,
+    run_as_flow,
+    run_in_flow,
+)
 from quorumlab.flows.run_names import given_name
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
@@ -24,7 +29,9 @@ from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.open_executor import preferring_ray
-from quorumlab.tasks.history.generated_names import named_apart
+from quorumlab.tasks.history.generated_names import name_apart
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.session import ProgressListener
 
 __all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
 
@@ -71,20 +78,17 @@ def experiment(
     """
     with deployed(), waiting_for_other_hosts(tell_flow):
         config = _checked(config, points)
+        if not execute:
+            name = config.experiment.name
+            if name is None:
+                plan = plan_experiment(config, points)
+                name = name_apart(config, plan) or plan.name
+            run_in_flow(FlowWork(name, config, points, ProgressListener()))
+            return
         run_name = given_name()
-        if not execute or run_name == config.experiment.title:  # this flow has named its run
+        if run_name == config.experiment.title:  # this flow has named its run
             run_name = None
-        with named_after(run_name, config) as named:
-            _run(named_apart(named, points), points, execute=execute)
-
-
-def _run(config: ExperimentConfig, points: list[Point], *, execute: bool) -> None:
-    if execute and config.executor.kind == "slurm":
-        plan, _ = check_before_start(config, points)
-        with run_in_job(config, points, plan) as named:
-            run_in_flow(named, points, execute=False, name=named.experiment.name)
-    else:
-        run_in_flow(config, points, execute=execute, name=config.experiment.name)
+        run_composed(config, points, run_name)
 
 
 def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:

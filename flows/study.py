@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from prefect import flow, get_run_logger
 from prefect.runtime import flow_run
 
 from quorumlab.flows.config.overrides import quoted
-from quorumlab.flows.deployed import compose_for_worker, deployed, run_composed, tell_flow
+from quorumlab.flows.deployed import (
+    compose_for_worker,
+    deployed,
+    prepare_in_flow,
+    run_composed,
+    run_prepared,
+    tell_flow,
+)
 from quorumlab.flows.run_names import given_name
 from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.sweep import Study
@@ -20,9 +28,8 @@ from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.text.messages import without_logins
-from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.nights import (
     SPEED_FOLDER,
     Night,
@@ -87,8 +94,9 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     if method_of(config).explores:
         run_composed(config, points, run_name)
         return None
-    config = _dated(config, points, run_name)
-    run_composed(config, points)
+    named = prepare_in_flow(config, points, partial(_dated_name, run_name))
+    config = named.config
+    run_prepared(named)
     mark_experiment_done()
     with opened(config.workspace) as (workspace, ledger):
         night = judge_night(workspace, ledger, study, config)
@@ -121,14 +129,12 @@ def _announce(night: Night, config: ExperimentConfig) -> None:
             get_run_logger().warning("%s", str(error))
 
 
-def _dated(config: ExperimentConfig, points: list[Point], run_name: str | None) -> ExperimentConfig:
+def _dated_name(run_name: str | None, config: ExperimentConfig, plan: Plan) -> str:
     title = run_name or config.experiment.name or config.experiment.title
-    name = next(dated_names(title))
-    if Workspace(config.workspace).has_ledger:
-        key = plan_experiment(config, points).key
-        with opened(config.workspace) as (workspace, ledger):
-            name = name_for_tonight(workspace, ledger, title, key)
-    return with_name(config, name)
+    if not Workspace(config.workspace).has_ledger:
+        return next(dated_names(title))
+    with opened(config.workspace) as (workspace, ledger):
+        return name_for_tonight(workspace, ledger, title, plan.key)
 
 
 def check_deployment_parameters(parameters: dict[str, Any]) -> None:

@@ -1,4 +1,8 @@
-"""One of our modules as a child process: a worker, the link to Ray, or MLflow's publisher.
+"""One of our modules as a child process: a worker, a helper, Prefect's server, MLflow or the link to Ray.
+
+This is the one place that decides how a child starts. If the command has a fork server, the child is
+a fork of it, and has its imports. Otherwise it is a new interpreter. In both cases, the function
+`main` of the module runs, in a session of its own and with the environment that it is given.
 
 Both sides send Python objects over a socket. If either dies, the other notices at once.
 """
@@ -15,10 +19,15 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from multiprocessing.connection import Connection, Pipe
+from pathlib import Path
+from typing import IO
+
+from quorumlab.sim_core.machine.forked import ForkedProcess
+from quorumlab.tasks.fork_servers import fork_server
 
 DEATH_SECONDS = 10.0
 """How long a process whose socket has closed may take to end."""
-LAST_BYTES = 4_096
+LAST_BYTES = 65_536
 
 
 class ChildProcess:
@@ -31,27 +40,32 @@ class ChildProcess:
         environment: Mapping[str, str] | None = None,
         shared_files: Sequence[int] = (),
         on_line: Callable[[str], None] | None = None,
+        is_small: bool = False,
     ) -> None:
         """Start the child. Messages may be sent before it is ready. `on_line` gets what it prints.
+
+        The child keeps `shared_files` open. One that `is_small` inherits only a worker's libraries.
 
         Raises:
             OSError: the system starts no process.
         """
-        self.last_line = ""
-        """What it has printed last, once it has ended."""
+        self.printed = ""
+        """The end of what it has printed, once it has ended."""
         self.connection, theirs = Pipe()
-        with theirs, ExitStack() as on_failure:
+        with theirs, ExitStack() as on_failure, ExitStack() as after_start:
             on_failure.enter_context(self.connection)
-            self._output = on_failure.enter_context(tempfile.TemporaryFile())
-            self._process = subprocess.Popen(  # noqa: S603 - our own program
-                [sys.executable, "-P", "-m", module, str(theirs.fileno()), *arguments],
-                env=environment,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE if on_line else self._output,  # a file outlasts the parent
-                stderr=subprocess.STDOUT,
-                pass_fds=[theirs.fileno(), *shared_files],
-                start_new_session=True,
-            )
+            self._output: IO[bytes]
+            printing: IO[bytes]
+            if on_line is None:  # a file outlasts the parent
+                self._output = printing = tempfile.TemporaryFile()  # noqa: SIM115
+            else:
+                reading, writing = os.pipe()
+                self._output = os.fdopen(reading, "rb")
+                printing = after_start.enter_context(os.fdopen(writing, "wb"))
+            on_failure.enter_context(self._output)
+            files = [printing.fileno(), theirs.fileno(), *shared_files]
+            variables = dict(os.environ if environment is None else environment)
+            self._process = _start(module, arguments, variables, files, is_small=is_small)
             on_failure.pop_all()
         self.pid, self._ended = self._process.pid, threading.Event()
         threading.Thread(target=self._watch, args=[on_line], name=module, daemon=True).start()
@@ -60,6 +74,11 @@ class ChildProcess:
     def exit_code(self) -> int | None:
         """None while it runs, and negative after a signal."""
         return self._process.returncode
+
+    @property
+    def last_line(self) -> str:
+        """What it has printed last, once it has ended."""
+        return self.printed.strip().rpartition("\n")[2]
 
     def wait(self, seconds: float) -> bool:
         """Return whether it ends within some time."""
@@ -96,12 +115,39 @@ class ChildProcess:
 
     def _watch(self, on_line: Callable[[str], None] | None) -> None:
         with self._output as output:
-            with self._process as process:
-                while on_line and process.stdout and (line := process.stdout.readline()):
+            if on_line is not None:
+                for line in output:
                     on_line(line.decode(errors="replace").rstrip())
-            output.seek(max(0, output.seek(0, os.SEEK_END) - LAST_BYTES))
-            self.last_line = output.read().decode(errors="replace").strip().rpartition("\n")[2]
+            self._process.wait()
+            if on_line is None:
+                output.seek(max(0, output.seek(0, os.SEEK_END) - LAST_BYTES))
+                self.printed = output.read().decode(errors="replace")
         self._ended.set()
+
+
+def _start(
+    module: str,
+    arguments: Sequence[str],
+    environment: dict[str, str],
+    files: Sequence[int],
+    *,
+    is_small: bool,
+) -> ForkedProcess | subprocess.Popen[bytes]:
+    """Start a module. `files` are its output, its end of the socket, and any others that it keeps open."""
+    if (server := fork_server(is_small=is_small)) is not None:
+        order = {"module": module, "arguments": arguments, "environment": environment}
+        with suppress(OSError):  # the server was killed, and an interpreter does the same
+            return ForkedProcess(server, order | {"folder": str(Path.cwd())}, files)
+    output, connection, *shared = files
+    return subprocess.Popen(  # noqa: S603 - our own program
+        [sys.executable, "-P", "-m", module, str(connection), *arguments],
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=output,
+        stderr=subprocess.STDOUT,
+        pass_fds=[connection, *shared],
+        start_new_session=True,
+    )
 
 
 def from_parent() -> tuple[Connection, list[str]]:

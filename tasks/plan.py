@@ -18,12 +18,19 @@ NOTICED_SECONDS = 1.0
 """A shorter run shows by itself that it is over its limit."""
 
 
-def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
+def plan_experiment(
+    config: ExperimentConfig, points: Sequence[Point], known: Plan | None = None
+) -> Plan:
     """Return the runs of an experiment. Without points, the configuration is the only one.
+
+    A command plans before it starts its flow, so that a mistake starts nothing. It passes that plan
+    as `known`, and the flow's task `plan` only hands it on to the later tasks.
 
     Raises:
         UserError: a point or a data file cannot be used, or the runs do not fit into memory or time.
     """
+    if known is not None:
+        return known
     plan = first_plan(config, points)
     for runs in plan.runs.by_point:
         _refuse_certain_timeout(runs.pattern)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from contextvars import ContextVar
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -13,7 +12,6 @@ from typing import Any
 from quorumlab.sim_core.ledger.deletion import delete_experiment
 from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, keep_earlier
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
@@ -26,14 +24,12 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.asked_before import asked_before
 from quorumlab.tasks.history.deleted_files import remove_files
-from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
+from quorumlab.tasks.history.name_use import Way, use_of_name
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
-AS_SUBMITTED: ContextVar[Mapping[str, Any]] = ContextVar("as_submitted")
-"""Sections that a job has adapted to its nodes. The ledger keeps the user's, for later commands."""
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -50,19 +46,16 @@ def register(session: Session, plan: Plan) -> Plan:
     if any(map(Recording.of(load_model(config.model)).may_have_tables, plan.configs)):
         with planning_cache(config.workspace):
             tables = note_on_tables(config, without_result(ledger, plan))
-    existing = experiment_to_continue(ledger, plan, config)
-    if existing is not None and existing.key != session.experiment().key:
+    use = use_of_name(ledger, plan, config, may_start_over=False)
+    existing, plan = use.existing, use.plan
+    if use.goes_back:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
-    is_same = existing and method_of(config).is_identified_by(plan.key, existing.key)
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
-    if existing is not None and not is_same and not has_results(ledger, existing):
+    if use.way == Way.REPLACE:
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
         existing = None
     if existing is not None:
-        growth = Growth(ledger, existing, plan, config)
-        growth.check()
-        plan = growth.plan
         if existing.key == plan.key:
             try_new_expectations(session, existing)
         _keep_result(session, existing, plan)
@@ -123,7 +116,7 @@ def write_plan(
         key=plan.key,
         revision=(existing.revision + has_grown) if existing else 1,
         state=State.RUNNING,
-        config={**config.model_dump(mode="json"), **AS_SUBMITTED.get({})},
+        config={**config.model_dump(mode="json"), **session.as_submitted},
         points=points,
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
         metrics=as_json(metrics_of(load_model(config.model), config)),

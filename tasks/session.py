@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
@@ -83,10 +83,6 @@ class ProgressListener:
         """The experiment has ended."""
 
 
-LISTENER: ContextVar[ProgressListener] = ContextVar("listener", default=ProgressListener())  # noqa: B039
-"""Listener of the experiments in this context, since the parameters of a flow are stored."""
-
-
 @dataclass(frozen=True)
 class Session:
     """An experiment's settings and open services. Stages pass on their results as values."""
@@ -103,6 +99,9 @@ class Session:
     elapsed: Callable[[], float]
     """Returns the seconds since the session was opened."""
     presence: Presence
+    as_submitted: Mapping[str, Any] = field(default_factory=dict)
+    """Sections of the user's settings that a SLURM job has adapted to its nodes. The ledger keeps
+    the user's, for later commands."""
 
     @property
     def folder(self) -> Path:
@@ -177,7 +176,7 @@ def open_session(
     Raises:
         WorkspaceError: the workspace or its ledger cannot be opened.
     """
-    began, listener = clock(), listener or LISTENER.get()
+    began, listener = clock(), listener or ProgressListener()
     workspace = open_workspace(config.workspace)
     remember_ledger(workspace, config.ledger)
     _remove_what_kills_left(workspace, name)

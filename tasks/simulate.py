@@ -5,9 +5,9 @@ from __future__ import annotations
 import contextlib
 import queue
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextvars import ContextVar
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
@@ -48,9 +48,6 @@ SHARED_POLL_SECONDS = 0.25
 """Time between two looks at shared runs, when there is nothing else to do."""
 STOP_SECONDS = 10.0
 """Time for stopped batches to commit their steps and to release their runs."""
-WHILE_WAITING: ContextVar[Iterator[Callable[[], object]]] = ContextVar("while_waiting")
-"""Preparations for later stages. One is made whenever all workers have long batches."""
-LONG_BATCH_SECONDS = 5.0
 
 
 def simulate(
@@ -116,7 +113,8 @@ def simulate(
 def _start_executor(
     session: Session, plan: Plan, needs: Needs, stack: contextlib.ExitStack
 ) -> Executor:
-    what = describe_start(session.config.executor, plan.size, session.workspace.folder)
+    is_alone = partial(session.ledger.is_only_simulating, session.name)
+    what = describe_start(session.config.executor, plan.size, session.workspace.folder, is_alone)
     stack.callback(remove_abandoned)  # workers are killed, and leave their copies of the project
     with session.stage("executor", what):
         return stack.enter_context(
@@ -127,6 +125,7 @@ def _start_executor(
                 warn=session.warn,
                 workspace=session.workspace.folder,
                 needs=needs,
+                is_alone=is_alone,
             )
         )
 
@@ -247,9 +246,6 @@ class _Dispatcher:
                 n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
-                is_long = waiting.batch_seconds >= LONG_BATCH_SECONDS
-                if is_long and len(running) >= adaptation.in_flight and ended.empty():
-                    next(WHILE_WAITING.get(iter(())), lambda: None)()
                 self._session.listener.provisional(self._provisional)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)

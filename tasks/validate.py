@@ -17,7 +17,7 @@ from quorumlab.sim_core.runs.run_row import DESCRIBED, State
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites
-from quorumlab.tasks.validation.ledger_rules import with_suites
+from quorumlab.tasks.validation.ledger_rules import VALIDATOR, with_suites, with_suites_in
 from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
@@ -85,8 +85,16 @@ def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
     damaged = {failure.run_id for failure in of_ledger.failed}
     own = check_expectations(ledger, finished, expectations, damaged=damaged)
     if uses_great_expectations(session.config) and not has_suites(session.folder, of_ledger + own):
-        of_ledger = with_suites(ledger, finished, of_ledger)
+        of_ledger = _with_suites(session, finished, of_ledger)
     return of_ledger + own
+
+
+def _with_suites(
+    session: Session, finished: Sequence[Run], report: ValidationReport
+) -> ValidationReport:
+    if not VALIDATOR.n_started:
+        return with_suites(session.ledger, finished, report)
+    return VALIDATOR.call(with_suites_in, session.workspace.folder, finished, report)
 
 
 def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:

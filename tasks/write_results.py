@@ -11,7 +11,6 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
-from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -31,11 +30,12 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.json_files import read_json, write_json
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_paper
+from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.charts.theme import Picture
+    from quorumlab.sim_core.charts.gallery import Gallery, Section
 
 HIDDEN = {
     "number",
@@ -170,6 +170,8 @@ def steps_source(session: Session) -> StepsOf:
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     config = session.config
+    if config.output.plots:
+        DRAWERS.start()  # they start their engines while the tables are written
     files = _write_tables(session, outcome) if config.output.tables else []
     if not config.output.tables and not config.output.plots:
         return files
@@ -178,9 +180,12 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     )
     (origin,) = subject.origins
     made_by = f"quorumlab experiment {outcome.name} ({origin.date}), model {origin.model}"
-    pictures = _pictures(session, outcome) if config.output.plots else {}
-    for picture in chain.from_iterable(pictures.values()):
-        files += picture.save(session.folder / "plots", made_by)
+    pictures: Gallery = {}
+    if config.output.plots:
+        pictures, plots = write_pictures(
+            _charts(session, outcome), session.folder / "plots", made_by
+        )
+        files += plots
     if config.output.tables:
         page = session.folder / PAGE
         write_report(subject, pictures, page)
@@ -202,18 +207,14 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     return [runs, steps, *tables]
 
 
-def _pictures(session: Session, outcome: Outcome) -> dict[str, list[Picture]]:
-    from quorumlab.sim_core.charts import gallery
+def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
+    from quorumlab.sim_core.charts.gallery import resource_curves
 
-    def sections() -> Iterator[gallery.Section]:
-        yield from outcome.conclusion.charts(steps_source(session))
-        if (
-            outcome.effort.executions
-            and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
-        ):
-            yield APPENDIX, {"resources": gallery.resource_curves(history)}
-
-    return gallery.render(sections())
+    yield from outcome.conclusion.charts(steps_source(session))
+    if outcome.effort.executions:
+        history = read_resources(session.folder)
+        if len(history) >= MIN_SAMPLES_OF_CURVE:
+            yield APPENDIX, {"resources": resource_curves(history)}
 
 
 def write_summary(session: Session, outcome: Outcome) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -127,25 +126,20 @@ def run(
             f"run has no option {option}. Write settings as KEY=VALUE, such as "
             "comparison.metrics=[NAME]. quorumlab run --help lists the options"
         )
+    from quorumlab.flows.head_start import start_services
+
+    if not dry_run:
+        _import_shared_libraries()
     from quorumlab.flows.config.compose import compose_experiment
     from quorumlab.flows.config.own_models import warn_of_other_model
-    from quorumlab.flows.services.prefect_server import drop_loaded_server, load_server
-
-    def preview(values: Mapping[str, Any]) -> None:
-        """Let Prefect's server load while the user's model does."""
-        is_flow = values.get("orchestrator") == {"kind": "prefect"}
-        is_here = not dry_run and "executor=slurm" not in overrides
-        if values.get("program") and is_flow and is_here:
-            load_server(Path(str(values.get("workspace"))))
 
     def compose() -> Any:
         config, points = compose_experiment(
-            overrides, config_name=config_name, multirun=multirun, preview=preview
+            overrides, config_name=config_name, multirun=multirun, preview=start_services
         )
         warn_of_other_model(config, overrides)
         return config, points
 
-    context.call_on_close(drop_loaded_server)
     if watch and dry_run:
         raise UserError("--watch runs the experiment, and --dry-run does not. Leave one out")
     if watch:
@@ -162,6 +156,13 @@ def run(
         from quorumlab.flows.commands.run import launch_experiment
 
         launch_experiment(config, points, may_ask=True)
+
+
+def _import_shared_libraries() -> None:
+    """Call it before any other late import. `--help` and Windows must do without this module."""
+    from quorumlab.flows.head_start import import_shared_libraries
+
+    import_shared_libraries()
 
 
 def _overrides(
@@ -218,6 +219,7 @@ def optimise(
     Pass [bold]optimise.metric=... optimise.factors=...[/] and any other KEY=VALUE.
     Repeat the command to resume. Raise optimise.trials to search further.
     """
+    _import_shared_libraries()
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
 
     context.with_resource(searching(config_path, config_dir))
@@ -250,6 +252,8 @@ def calibrate(
     Pass [bold]calibrate.data=FILE calibrate.factors=...[/] and any other KEY=VALUE.
     Repeat the command to resume. Raise calibrate.runs to continue.
     """
+    if not dry_run:
+        _import_shared_libraries()
     from quorumlab.flows.commands.calibrate import calibrate as run_calibration
 
     context.with_resource(searching(config_path, config_dir))
@@ -270,6 +274,7 @@ def resume(
 
     quorumlab resume steady experiment.replicates=20
     """
+    _import_shared_libraries()
     from quorumlab.flows.commands.run import resume_experiment
 
     resume_experiment(workspace, experiment, overrides=overrides or ())

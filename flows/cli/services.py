@@ -110,7 +110,7 @@ def clean(
     Without a name, keeps everything needed to resume, verify or extend a run.
     """
     if experiment is None:
-        from quorumlab.flows.commands.clean import clean_workspace
+        from quorumlab.flows.clean_up import clean_workspace
 
         clean_workspace(workspace, Console(), dry_run=dry_run)
         return

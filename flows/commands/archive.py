@@ -17,8 +17,8 @@ from quorumlab.flows.archive.description import describe
 from quorumlab.flows.archive.environment import conflicts_among, requirements_of, unpinned_in
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.flows.archive.staging import stage
-from quorumlab.flows.commands.run import stored_config
 from quorumlab.flows.experiment import report_experiment
+from quorumlab.flows.stored_settings import stored_config
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.result_folder import ResultFolder

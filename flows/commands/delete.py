@@ -12,7 +12,7 @@ from pydantic import ValidationError
 from rich.console import Console
 from rich.markup import escape
 
-from quorumlab.flows.commands.clean import Removal, database_removals, print_note, removals_table
+from quorumlab.flows.clean_up import Removal, database_removals, print_note, removals_table
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.slurm.jobs import active_jobs, jobs_of
 from quorumlab.sim_core.config import TrackingConfig

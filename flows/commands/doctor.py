@@ -20,8 +20,9 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.clean import MEGABYTE, unfinished_files
-from quorumlab.flows.services.prefect_server import TemporaryServer, provide_database
+from quorumlab.flows.clean_up import MEGABYTE, unfinished_files
+from quorumlab.flows.services.prefect_database import provide_database
+from quorumlab.flows.services.prefect_server import TemporaryServer
 from quorumlab.flows.services.processes import is_free, silence_of, use_services
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import (
@@ -138,7 +139,7 @@ def ask_own_server() -> None:
         provide_database(database := folder / "prefect.db")
         server = TemporaryServer(database)
         stack.callback(server.stop)
-        if reason := server.wait():
+        if reason := server.await_answer():
             raise ServiceUnavailable(reason)
 
 

@@ -8,12 +8,13 @@ import psutil
 from rich.console import Console
 
 from quorumlab.flows.benchmarks.samples import watching
-from quorumlab.flows.commands.run import check_before_start, say_what_is_shared
+from quorumlab.flows.commands.run import say_what_is_shared
 from quorumlab.flows.estimates.notes import notes_on
 from quorumlab.flows.estimates.sampling import try_points
 from quorumlab.flows.estimates.storage import measure_storage
 from quorumlab.flows.estimates.totals import Totals, estimate
 from quorumlab.flows.estimates.trial import Trial
+from quorumlab.flows.launch import prepare
 from quorumlab.flows.slurm.submit import command_for
 from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
@@ -30,7 +31,6 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import note_on_tables, without_result
-from quorumlab.tasks.history.generated_names import named_apart
 
 DESCRIBED_POINTS = 4
 
@@ -43,11 +43,11 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         UserError: a point, a data file, the workspace or the name cannot be used.
         RunFailed: a run failed.
     """
-    config = named_apart(config, points)
     job = command_for(config) if config.executor.kind == "slurm" else None
     if job is not None:
         config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
-    plan, _ = check_before_start(config, points)
+    named = prepare(config, points)
+    config, plan = named.config, named.plan
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
         plan = method_of(config).plan(Round(points, draws=draws))

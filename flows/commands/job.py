@@ -10,7 +10,7 @@ from types import FrameType
 
 from rich.console import Console
 
-from quorumlab.flows.commands.run import launch_study
+from quorumlab.flows.launch import launch_study
 from quorumlab.flows.services.processes import read_services
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.allocation import executor_on_nodes
@@ -33,7 +33,6 @@ from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs
 from quorumlab.sim_core.ledger.snapshot import offering_snapshot
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.machine.operating_system import is_on_network
-from quorumlab.tasks.register import AS_SUBMITTED
 from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0
@@ -143,8 +142,12 @@ def _run(job: Job, reporter: _Reporter) -> None:
         changes = {"executor": executor, **_without_shared_files(config, reporter)}
         # The workers of Ray and other jobs would count as programs that are in the way.
         changes["alerts"] = config.alerts.model_copy(update={"cpu_percent": 100.0})
-        AS_SUBMITTED.set(config.model_dump(mode="json", include=set(changes)))
-        name, failure = launch_study(config.model_copy(update=changes), points, terminal=reporter)
+        name, failure = launch_study(
+            config.model_copy(update=changes),
+            points,
+            terminal=reporter,
+            as_submitted=config.model_dump(mode="json", include=set(changes)),
+        )
         signal.signal(signal.SIGUSR1, signal.SIG_IGN)
         reporter.record.name, reporter.record.has_results = name, True
     if failure is not None:

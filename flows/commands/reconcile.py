@@ -18,19 +18,18 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.clean import print_note
+from quorumlab.flows.clean_up import print_note
 from quorumlab.flows.commands.run import (
     launch_experiment,
     resume_experiment,
     show_report,
-    stored_config,
-    stored_experiment,
 )
 from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import PREFECT, address_of, use_services
 from quorumlab.flows.slurm.jobs import active_jobs
+from quorumlab.flows.stored_settings import stored_config, stored_experiment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,

@@ -9,18 +9,21 @@ from __future__ import annotations
 import atexit
 import os
 import re
-import shutil
 import socket
-import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO
 
 from quorumlab.flows.environment import SETTINGS, api_url, is_in_flow
+from quorumlab.flows.services.prefect_database import (
+    DATABASE_URL,
+    SQLITE,
+    database_of,
+    is_migrated,
+    note_migration,
+    prepare_database,
+)
 from quorumlab.flows.services.processes import (
     HOST,
     POLL_SECONDS,
@@ -30,14 +33,11 @@ from quorumlab.flows.services.processes import (
     use_services,
 )
 from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
-from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
+from quorumlab.sim_core.folders.database_templates import keep_as_template
 from quorumlab.sim_core.text.messages import shortened, without_logins
+from quorumlab.tasks.child_process import ChildProcess
 
-DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
-SQLITE = "sqlite+aiosqlite:///"
-TEMPLATE = Path(sys.prefix) / "prefect.db"
-"""Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
+PROGRAM = "quorumlab.flows.services.temporary_server"
 OF_USERS = ("flow", "configuration", "variable", "block_document", "automation")
 """Tables that are empty until a database is used."""
 START_SECONDS = 180.0
@@ -59,6 +59,12 @@ WITHOUT_UPKEEP = {
     )
 }
 """These services poll for workers and deployed runs. Prefect's own temporary server omits them too."""
+FOR_ONE_COMMAND = {
+    "PREFECT_SERVER_SERVICES_SCHEDULER_ENABLED": "false",
+    "PREFECT_SERVER_SERVICES_LATE_RUNS_ENABLED": "false",
+    "PREFECT_SERVER_UI_ENABLED": "false",
+}
+"""Schedules and pages are for the server of `quorumlab up`."""
 
 
 def access_settings(port: int, password: str) -> dict[str, str]:
@@ -73,132 +79,97 @@ def access_settings(port: int, password: str) -> dict[str, str]:
     }
 
 
-def prepare_database(workspace: Path) -> str:
-    """Provide the database of a workspace's server, or the one that the user names; return its URL.
-
-    Give it to the server alone. From the environment, a server that Prefect starts for a user's own
-    flow would inherit it, and serve the workspace's deployments without a password.
-    """
-    url = _database_of(workspace)
-    if url.startswith(f"{SQLITE}/"):
-        provide_database(Path(url.removeprefix(SQLITE)))
-    return url
-
-
-def _database_of(workspace: Path) -> str:
-    own = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
-    return os.environ.get(DATABASE_URL) or own
-
-
-class TemporaryServer:
+class TemporaryServer(ChildProcess):
     """A Prefect server that ends with this process, however that ends."""
 
-    def __init__(self, database: Path | str, *, is_held: bool = False) -> None:
-        """Start it with a new password, on a SQLite file or on the database at a URL.
+    def __init__(self, database: Path | str) -> None:
+        """Start its process with a new password, for a SQLite file or for the database at a URL.
 
-        One that `is_held` only loads its code, until `release` is called.
+        It builds Prefect's application, and writes nothing until `open` or `await_answer` is called.
         """
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
         self.password = random_password()
-        self.is_used = False
-        chosen = access_settings(port, self.password)
-        chosen[DATABASE_URL] = f"{SQLITE}{database}" if isinstance(database, Path) else database
-        self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
-        self._process = subprocess.Popen(  # noqa: S603 - our own program
-            [
-                sys.executable,
-                "-P",
-                "-m",
-                "quorumlab.flows.services.temporary_server",
-                HOST,
-                str(port),
-            ],
-            env=SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | os.environ | chosen,
-            stdin=subprocess.PIPE,  # closed by the system when this process ends
-            stdout=self._output,
-            stderr=self._output,
-            start_new_session=True,  # Ctrl-C is for this process, which then tells the server
-        )
+        self.database = f"{SQLITE}{database}" if isinstance(database, Path) else database
+        self.is_used = self.is_open = self._is_new = self._migrates = False
+        chosen = access_settings(port, self.password) | {DATABASE_URL: self.database}
+        usual = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
+        environment = usual | os.environ | FOR_ONE_COMMAND | chosen
+        super().__init__(PROGRAM, HOST, str(port), environment=environment)
         atexit.register(self.stop)
-        self.database, self._new_file = chosen[DATABASE_URL], Path()
-        if not is_held:
-            self.release()
 
-    def release(self) -> None:
+    def open(self) -> None:
         """Let it open its database and its port."""
-        file = Path(self.database.removeprefix(SQLITE))
-        if file.is_absolute() and not file.exists():
-            self._new_file = file
-        assert self._process.stdin is not None
-        with suppress(BrokenPipeError):  # `wait` says why it has ended
-            os.write(self._process.stdin.fileno(), b"\n")
+        if self.is_open:
+            return
+        self.is_open, file = True, self._file()
+        self._is_new = file is not None and not file.exists()
+        self._migrates = file is None or not is_migrated(file)
+        with suppress(OSError):  # `await_answer` says why it has ended
+            self.connection.send(self._migrates)
 
-    def is_starting(self) -> bool:
-        """Return whether the server runs, but does not answer yet."""
-        return self._process.poll() is None and _failure(self.url) is not None
-
-    def wait(self) -> str | None:
+    def await_answer(self) -> str | None:
         """Wait until the server answers. Return the reason if it never does."""
+        self.open()
         end = time.monotonic() + START_SECONDS
-        while self._process.poll() is None:
-            if (reason := _failure(self.url)) is None or time.monotonic() > end:
-                if reason is None and self._new_file.is_file():
-                    keep_as_template(self._new_file, "prefect", OF_USERS)
-                    self._new_file = Path()
+        while self.exit_code is None:
+            reason = _failure(self.url)
+            if reason is None:
+                self._spare_later_servers()
+            if reason is None or time.monotonic() > end:
                 return reason
-            time.sleep(POLL_SECONDS)
-        self._output.seek(0)
-        lines = self._output.read().decode(errors="replace").split("\n")
+            self.wait(POLL_SECONDS)
+        self.wait(STOP_SECONDS)
         errors = [
             re.sub(r"^(\w+\.)+", "", line)
-            for line in lines
+            for line in self.printed.split("\n")
             if "Error: " in line or "Exception: " in line
         ]
-        return (errors or [f"exit code {self._process.returncode}"])[-1].strip()
+        return (errors or [f"exit code {self.exit_code}"])[-1].strip()
 
     def stop(self) -> None:
-        """Stop the server."""
-        self._process.terminate()
-        with suppress(subprocess.TimeoutExpired):
-            self._process.wait(STOP_SECONDS)
-        self._process.kill()
-        self._process.communicate()
-        self._output.close()
+        """Stop the server. One that has opened its database gets time to close it."""
+        self.hang_up()
+        self.wait(STOP_SECONDS if self.is_open else 0)
+        self.close()
         atexit.unregister(self.stop)
+
+    def _file(self) -> Path | None:
+        file = Path(self.database.removeprefix(SQLITE))
+        return file if file.is_absolute() else None
+
+    def _spare_later_servers(self) -> None:
+        """Keep what Prefect's migrations have found or made."""
+        if self._migrates and (file := self._file()) is not None and file.is_file():
+            note_migration(file)
+            if self._is_new:
+                keep_as_template(file, "prefect", OF_USERS)
+        self._migrates = False
 
 
 _own: list[TemporaryServer] = []
-_held: list[TemporaryServer] = []
+"""The temporary server of this process, if it has one."""
 
 
-def load_server(workspace: Path) -> None:
-    """Let the temporary server that `begin_server` will need load its code now. It writes nothing."""
-    if not (_own or _held or os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT)):
-        _held.append(TemporaryServer(_database_of(workspace), is_held=True))
-
-
-def drop_loaded_server() -> None:
-    """End a server of `load_server` that was not needed."""
-    while _held:
-        _held.pop().stop()
+def build_server(workspace: Path) -> None:
+    """Start the process of the temporary server that a workspace will need, if any. It writes nothing."""
+    if not (_own or os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT)):
+        _own.append(TemporaryServer(database_of(workspace)))
 
 
 def begin_server(workspace: Path) -> None:
-    """Choose the server that is up for a workspace, or begin to start a temporary one.
-
-    Call it before Prefect is imported: that takes as long as the start of the server.
-    """
-    if _own:
+    """Choose the server that is up for a workspace, or begin to start a temporary one."""
+    if _own and _own[0].is_open:
         return
     use_services(workspace)
-    if not os.environ.get("PREFECT_API_URL"):
-        database = prepare_database(workspace)
-        is_loaded = _held and _held[0].database == database
-        _own.append(_held.pop() if is_loaded else TemporaryServer(database, is_held=True))
-        _own[0].release()
-    drop_loaded_server()
+    database = None if os.environ.get("PREFECT_API_URL") else prepare_database(workspace)
+    if _own and _own[0].database != database:  # it was built for settings that were not final
+        _own.pop().stop()
+    if database is not None:
+        if not _own:
+            _own.append(TemporaryServer(database))
+        _own[0].open()
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
@@ -245,12 +216,7 @@ def logged_in() -> Iterator[None]:
 
 def is_temporary() -> bool:
     """Return whether the server ends with this process."""
-    return bool(_own) and not os.environ.get("PREFECT_API_URL")
-
-
-def is_starting() -> bool:
-    """Return whether a flow would have to wait for a temporary server."""
-    return any(server.is_starting() for server in _own)
+    return any(server.is_open for server in _own) and not os.environ.get("PREFECT_API_URL")
 
 
 def expect_server() -> None:
@@ -265,7 +231,7 @@ def expect_server() -> None:
     if not url:  # a user's flow, for which Prefect has started one
         return
     own = next((server for server in _own if server.url == url), None)
-    if reason := own.wait() if own else _client_failure(url):
+    if reason := own.await_answer() if own else _client_failure(url):
         raise PrefectUnreachable(place=without_logins(url), reason=shortened(reason, 400))
 
 
@@ -298,16 +264,3 @@ def _failure(url: str) -> str | None:
     except (httpx.HTTPError, httpx.InvalidURL) as error:
         return str(error) or type(error).__name__
     return None if answer.is_success else f"status {answer.status_code}"
-
-
-def provide_database(database: Path) -> None:
-    """Copy Prefect's empty database to a new workspace. Without a copy, Prefect creates its own."""
-    template = TEMPLATE if TEMPLATE.exists() else kept_template("prefect")
-    if database.exists() or not template.exists():
-        return
-    with (
-        suppress(OSError),  # another command was faster
-        TemporaryFolder(database.parent, HIDDEN) as folder,
-    ):
-        copy = shutil.copyfile(template, folder / database.name)
-        os.link(copy, database)

@@ -11,7 +11,6 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from typing import Any, Self
 
-from prefect.cli import app
 from prefect.server.database.configurations import AioSqliteConfiguration
 from prefect.server.database.dependencies import set_database_config
 from prefect.settings import PREFECT_API_DATABASE_CONNECTION_URL
@@ -78,11 +77,18 @@ class WaitingSqlite(AioSqliteConfiguration):
             yield transaction
 
 
-def serve(*options: str) -> None:
-    """Run Prefect's server with the options of `prefect server start`."""
+def wait_while_busy() -> None:
+    """Let the server of this process use `WaitingSqlite`, if its database is a SQLite file."""
     url = PREFECT_API_DATABASE_CONNECTION_URL.value()
     if make_url(url).get_backend_name() == "sqlite":
         set_database_config(WaitingSqlite(connection_url=url))
+
+
+def serve(*options: str) -> None:
+    """Run Prefect's server with the options of `prefect server start`."""
+    from prefect.cli import app  # a temporary server does without this slow import
+
+    wait_while_busy()
     sys.argv = ["prefect", "server", "start", *options]
     app()
 

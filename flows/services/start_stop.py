@@ -19,7 +19,8 @@ import psutil
 from rich.console import Console
 
 from quorumlab.flows.environment import prepare_environment
-from quorumlab.flows.services.prefect_server import DATABASE_URL, access_settings, prepare_database
+from quorumlab.flows.services.prefect_database import DATABASE_URL, prepare_database
+from quorumlab.flows.services.prefect_server import access_settings
 from quorumlab.flows.services.processes import (
     CLIENT,
     DASHBOARD,

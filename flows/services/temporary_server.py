@@ -1,6 +1,7 @@
-"""The process of a temporary Prefect server. Commands wait for it, so it imports little of ours.
+"""The process of a temporary Prefect server.
 
-python -m quorumlab.flows.services.temporary_server HOST PORT
+It builds Prefect's application at once, which takes seconds and writes nothing. It opens the database
+and the port when the command says so, and ends when the command does.
 """
 
 from __future__ import annotations
@@ -8,27 +9,43 @@ from __future__ import annotations
 import gc
 import os
 import signal
-import sys
 import threading
-from importlib import import_module
+from contextlib import suppress
+from multiprocessing.connection import Connection
+
+from quorumlab.tasks.child_process import from_parent
 
 
-def _serve(host: str, port: str) -> None:
+def main() -> None:
     """Run Prefect's server until the process that started this one is gone."""
-
-    def watch() -> None:
-        sys.stdin.buffer.read()
-        os.kill(os.getpid(), signal.SIGTERM)
-
     gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
-    from quorumlab.flows.services.server_process import serve
+    command, (host, port) = from_parent()
+    from prefect.context import refresh_global_settings_context
 
-    import_module("prefect.server.api.server")
-    if not sys.stdin.buffer.readline():  # until then, nothing is written
+    refresh_global_settings_context()  # a fork has the settings of the command
+    import uvicorn
+    from prefect.server.api.server import create_app
+    from prefect.settings import temporary_settings
+
+    from quorumlab.flows.services.server_process import wait_while_busy
+
+    wait_while_busy()
+    application = create_app(final=True)
+    gc.freeze()
+    try:
+        must_migrate = command.recv()
+    except EOFError:  # the command has refused its settings
         return
-    threading.Thread(target=watch, daemon=True).start()
-    serve("--host", host, "--port", port, "--no-ui", "--no-scheduler", "--no-late-runs")
+    threading.Thread(target=_end_with, args=[command], daemon=True).start()
+    with temporary_settings({"server.database.migrate_on_start": must_migrate}):
+        uvicorn.run(application, host=host, port=int(port), log_level="warning")
+
+
+def _end_with(command: Connection) -> None:
+    with suppress(EOFError, OSError):
+        command.recv()
+    os.kill(os.getpid(), signal.SIGTERM)
 
 
 if __name__ == "__main__":
-    _serve(*sys.argv[1:])
+    main()

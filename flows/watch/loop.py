@@ -12,8 +12,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from quorumlab.flows.commands.run import keeping_old, launch_study
 from quorumlab.flows.config.search_path import in_project, noting_files
+from quorumlab.flows.launch import keeping_old, launch_study
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.watch.inputs import SOURCES, Inputs, plugin_files

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from rich.console import Console
 
-from quorumlab.flows.commands.clean import frozen_in, versions_in_use
+from quorumlab.flows.clean_up import frozen_in, versions_in_use
 from quorumlab.flows.commands.delete import delete_parts
 from quorumlab.flows.services.prefect_server import expect_server, logged_in
 from quorumlab.flows.terminal.findings import show_warning

@@ -23,10 +23,11 @@ from quorumlab.sim_core.charts.points import effects, intervals, standings
 from quorumlab.sim_core.charts.theme import (
     MAX_DRAWN,
     Colours,
+    Drawing,
     Picture,
+    drawing_of,
     heading,
     metric_label,
-    render_chart,
     series,
     with_intervals,
 )
@@ -58,11 +59,17 @@ Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
 def render(parts: Iterable[Section]) -> Gallery:
     """Render the sections that have charts."""
     pictures: Gallery = {}
+    for title, drawing in drawings(parts):
+        pictures.setdefault(title, []).append(drawing.draw())
+    return pictures
+
+
+def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing]]:
+    """Yield each chart of some sections, with the title of its section."""
     with debug_mode(False):  # or Altair checks each part of a chart against its schema
         for title, charts in parts:
             for name, chart in charts.items():
-                pictures.setdefault(title, []).append(render_chart(for_file(name, charts), chart))
-    return pictures
+                yield title, drawing_of(for_file(name, charts), chart)
 
 
 def sections(

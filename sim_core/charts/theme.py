@@ -174,25 +174,50 @@ class Picture:
     svg: str
     """An element that `dark_style` adapts to dark pages."""
 
-    def save(self, folder: Path, origin: str = "") -> list[Path]:
-        """Write the chart as SVG, for light and dark pages, as PNG and as PDF; return the files.
+    def contents(self, origin: str = "") -> dict[str, str | bytes]:
+        """Return the chart's files by name: SVG, for light and dark pages, PNG and PDF.
 
         `origin` goes into their metadata.
         """
         title = f"{self.name}: {origin}" if origin else self.name
         svg = self.svg.replace(">", f"><style>{dark_style()}</style>", 1)
-        contents: dict[Path, str | bytes] = {
-            folder / f"{self.name}.svg": svg_with_title(svg, title),
-            folder / f"{self.name}.png": png_with_title(as_png(self.svg), title),
-            folder / f"{self.name}.pdf": pdf_with_title(as_pdf(self.svg), title),
+        return {
+            f"{self.name}.svg": svg_with_title(svg, title),
+            f"{self.name}.png": png_with_title(as_png(self.svg), title),
+            f"{self.name}.pdf": pdf_with_title(as_pdf(self.svg), title),
         }
+
+    def save(self, folder: Path, origin: str = "") -> list[Path]:
+        """Write the files of `contents`, and return them."""
+        contents = {folder / name: content for name, content in self.contents(origin).items()}
         for file, content in contents.items():
             write_whole(file, content)
         return list(contents)
 
 
+@dataclass(frozen=True)
+class Drawing:
+    """A chart that is yet to be drawn. It holds only text, so another process can draw it."""
+
+    name: str
+    specification: str
+    """Vega-Lite's JSON."""
+    attributes: str
+    """For the SVG element."""
+
+    def draw(self) -> Picture:
+        """Return the picture."""
+        svg = _with_own_ids(as_svg(self.specification, CONFIG))
+        return Picture(self.name, svg.replace('class="marks"', self.attributes, 1))
+
+
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
-    """Return a chart as a picture; its title and subtitle become the description."""
+    """Return a chart as a picture."""
+    return drawing_of(name, chart).draw()
+
+
+def drawing_of(name: str, chart: alt.TopLevelMixin) -> Drawing:
+    """Return what is needed to draw a chart; its title and subtitle become the description."""
     spec = _specification(chart)
     title = spec.get("title", name)
     title = title if isinstance(title, dict) else {"text": title}
@@ -200,8 +225,7 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
     text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
-    head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
-    return Picture(name, _with_own_ids(as_svg(text, CONFIG)).replace('class="marks"', head, 1))
+    return Drawing(name, text, f'class="{kind}" role="img" aria-label="{escape(description)}"')
 
 
 def _with_own_ids(svg: str) -> str:

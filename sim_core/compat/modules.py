@@ -160,6 +160,7 @@ MOVED = {
     "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
     f"quorumlab.{_EXTERNAL}.edits.editable": [f"{_EXTERNAL}.edits.document"],
     # Moved after 0.5.0.
+    "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": [f"{_COMPARISON}.sweeps.two_groups"],
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import compress
 from typing import Any
@@ -28,7 +28,9 @@ from sqlalchemy import (
 from sqlalchemy.dialects import sqlite
 
 from quorumlab.sim_core.ledger.engine import settings_as_json
-from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs, read_json
+from quorumlab.sim_core.ledger.experiment_locks import is_simulating
+from quorumlab.sim_core.ledger.row_checks import checked_experiment
+from quorumlab.sim_core.ledger.run_reader import BEFORE_DRAW, RunReader
 from quorumlab.sim_core.ledger.tables import (
     EXPERIMENT_RUNS,
     EXPERIMENTS,
@@ -40,12 +42,11 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import Database, execute_many
-from quorumlab.sim_core.runs.draws import DRAWN, Drawn
+from quorumlab.sim_core.runs.draws import Drawn
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, RunRow, State
 
 KEYS_AT_ONCE = 1_000
 """Values in one IN (...)."""
-BEFORE_DRAW = f',"{DRAWN}":'
 LINKS = EXPERIMENT_RUNS.c
 _IS_DAMAGED = (LINKS.run_state == State.FINISHED) & (RUNS.c.state == State.QUARANTINED)
 _IS_LOST = LINKS.run_state.in_(WITH_RESULT) & SUMMARIES.c.run.is_(None)
@@ -76,16 +77,6 @@ OWN_COLUMNS: dict[str, ColumnElement[Any]] = {
 def with_draw(settings: str, drawn: Drawn | None) -> str:
     """Return the text of a run's settings, given that of its point."""
     return f"{settings[:-1]}{BEFORE_DRAW}{settings_as_json(drawn)}}}" if drawn else settings
-
-
-def _read_settings(text: Any, read_once: Callable[[Any], Any]) -> Any:
-    """Return a run's settings. What the runs of a point share is parsed and stored once."""
-    if isinstance(text, str) and BEFORE_DRAW in text:
-        start, _, end = text.rpartition(BEFORE_DRAW)
-        shared, drawn = read_once(f"{start}}}"), read_json(end[:-1])
-        if isinstance(shared, dict) and isinstance(drawn, dict):
-            return shared | {DRAWN: drawn}
-    return read_once(text)
 
 
 def in_parts(values: Sequence[Any]) -> list[Sequence[Any]]:
@@ -144,6 +135,13 @@ class ExperimentTables(Database):
             rows = connection.execute(select(EXPERIMENTS).order_by(EXPERIMENTS.c.updated_at.desc()))
             return [checked_experiment(dict(row)) for row in rows.mappings()]
 
+    def is_only_simulating(self, name: str) -> bool:
+        """Return whether no living command is running another experiment than this one."""
+        is_other = (EXPERIMENTS.c.state == State.RUNNING) & (EXPERIMENTS.c.name != name)
+        with self.reading() as connection:
+            others = connection.execute(select(EXPERIMENTS.c.name).where(is_other)).scalars().all()
+            return not any(is_simulating(connection, other) for other in others)
+
     def set_experiment(self, name: str, *, was: str | None = None, **values: Any) -> None:
         """Change columns of an experiment, with `was` only if that is its state."""
         statement = update(EXPERIMENTS).where(EXPERIMENTS.c.name == name)
@@ -167,24 +165,21 @@ class ExperimentTables(Database):
         Raises:
             LedgerFailed: a row is damaged.
         """
-        statement = _runs_query()
+        wanted = select(LINKS.run).where(LINKS.experiment == name)
         if begun_only:
-            statement = statement.where((LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0))
+            wanted = wanted.where((LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0))
         if replicates is not None:
-            is_among = EXPERIMENT_RUNS.c.replicate.between(replicates.start, replicates.stop - 1)
-            statement = statement.where(is_among)
+            wanted = wanted.where(LINKS.replicate.between(replicates.start, replicates.stop - 1))
         if keys is not None:
-            attempts = RUNS.alias().c
-            statement = statement.where(
-                LINKS.run.in_(select(attempts.id).where(attempts.run_key.in_(keys)))
-            )
+            wanted = wanted.where(LINKS.run.in_(select(RUNS.c.id).where(RUNS.c.run_key.in_(keys))))
+        runs, reader = list[RunRow](), RunReader(name)
         with self.reading() as connection:
-            found = connection.execute(statement, {"name": name})
-            names, rows = list(found.keys()), found.all()
-        runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
-        for run in runs:  # the replicates of a point have the same text
-            run["config"] = _read_settings(run["config"], read_once)
-        return checked_runs(name, runs)
+            # To sort whole rows, the database would hold all of them in memory.
+            numbers = connection.scalars(wanted.order_by(LINKS.point, LINKS.replicate))
+            for part in in_parts(list(numbers)):
+                found = connection.execute(_runs_query(), {"name": name, "runs": part})
+                runs += reader.runs(list(found.keys()), found.all())
+        return runs
 
     def has_steps(self, name: str) -> bool:
         """Return whether any run of an experiment has a step, or had one before its extension."""
@@ -260,7 +255,7 @@ class ExperimentTables(Database):
 
 @cache
 def _runs_query() -> Select[Any]:
-    """Return the query for the runs of the experiment `name`. It takes longer to build than to run."""
+    """Return the query for some `runs` of the experiment `name`. It takes longer to build than to run."""
     own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
     results = SUMMARIES.alias().c
     first = select(results.timed_by).where(results.run == RUNS.c.id).order_by(results.horizon)
@@ -276,13 +271,13 @@ def _runs_query() -> Select[Any]:
             SUMMARIES.c.metrics.label("summary"),
             SUMMARIES.c.head.label("summary_head"),
             SUMMARIES.c.validated,
-            SUMMARIES.c.details,
+            cast(SUMMARIES.c.details, Text).label("details"),
             func.coalesce(SUMMARIES.c.timed_steps, LINKS.steps_done).label("timed_steps"),
             SUMMARIES.c.timed_by,
             first.limit(1).scalar_subquery().label("first_timed_by"),
         )
         .select_from(LINKED_RUNS)
-        .where(LINKS.experiment == bindparam("name"))
+        .where(LINKS.experiment == bindparam("name"), LINKS.run.in_(bindparam("runs")))
         .order_by(LINKS.point, LINKS.replicate)
     )
 

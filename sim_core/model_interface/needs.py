@@ -36,6 +36,8 @@ class Needs:
     """Given a point's settings, returns the kind of its runs."""
     variables: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
     """Environment variables for the nodes. They may be secrets, so they travel only with a batch."""
+    preparations: tuple[Callable[[], object], ...] = field(default=(), compare=False)
+    """What each worker process on this machine calls before its first run. Ray's workers do not."""
 
     def kind_of(self, settings: Any) -> RunKind:
         """Return the kind of a point's runs."""

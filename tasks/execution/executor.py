@@ -12,14 +12,6 @@ from quorumlab.sim_core.runs.watch import Heartbeat
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 CLOSED = "the executor is closed"
-WORKER_ENVIRONMENT = {
-    "OMP_NUM_THREADS": "1",
-    "OPENBLAS_NUM_THREADS": "1",
-    "VECLIB_MAXIMUM_THREADS": "1",
-    "MALLOC_MMAP_THRESHOLD_": str(8 << 20),
-    "MALLOC_TRIM_THRESHOLD_": str(32 << 20),
-}
-"""Each worker uses one thread. It returns large arrays to the system, and reuses small ones."""
 
 
 class Executor(ABC):

@@ -14,11 +14,13 @@ from quorumlab.sim_core.machine.operating_system import usable_memory_mb, usable
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.inline_executor import InlineExecutor
+from quorumlab.tasks.execution.late_ray import LateRay
 from quorumlab.tasks.execution.ray_calls import first_line
 from quorumlab.tasks.execution.shared_ray import SharedRay, find_shared_ray
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOG = logging.getLogger("quorumlab.experiment")
+NO_SHARED_RAY = "the Ray of quorumlab up cannot be used"
 AUTO_MIN_NODES = 1_000
 """Smaller simulations are often finished before Ray has started."""
 
@@ -32,12 +34,13 @@ def open_executor(
     warn: Callable[[str], None] = LOG.warning,
     needs: Needs | None = None,
     workspace: Path | None = None,
+    is_alone: Callable[[], bool] = lambda: False,
 ) -> Iterator[Executor]:
     """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
 
     Without a size, they count as large enough for Ray. Its workers log to `log`. `executor=auto` prefers
-    the Ray that `up` keeps for `workspace`. If it chooses a Ray that does not work, it calls `warn` and
-    worker processes take over.
+    the Ray that `up` keeps for `workspace`, but joins it late if the experiment `is_alone` there. If it
+    chooses a Ray that does not work, it calls `warn` and worker processes take over.
 
     Raises:
         UserError: the token of the cluster is missing.
@@ -46,21 +49,22 @@ def open_executor(
     if config.kind == "slurm":
         raise ConfigurationError("executor=slurm is for whole experiments. Here, use executor=auto")
     shared = _shared_ray(config, workspace)
+    needs = needs or Needs()
+    if shared and size is not None and _begins_without_ray(config, size, is_alone):
+        with _joining_late(shared, config, log, needs, warn, is_alone) as executor:
+            yield executor
+        return
     config = preferring_ray(config) if shared else config
     chosen = worth_starting(config, _min_nodes(config) if size is None else size)
-    needs = needs or Needs()
     with ExitStack() as stack:
         try:
             executor = stack.enter_context(_start(chosen, log, needs, warn, shared))
         except ExecutorStartError as error:
             if (config.kind, chosen.kind) != ("auto", "ray_local"):
                 raise
-            failure = "the Ray of quorumlab up cannot be used" if shared else "Ray failed to start"
-            warn(
-                f"{failure}: {first_line(error.__cause__ or error)}. "
-                "Using worker processes, which give the same results"
-            )
-            executor = stack.enter_context(_start_processes(_fitting(config, needs), log))
+            failure = NO_SHARED_RAY if shared else "Ray failed to start"
+            warn(_without_ray(failure, error))
+            executor = stack.enter_context(_start_processes(config, log, needs))
             executor.reason = failure
         else:
             has_nodes = size != 1 or config.kind != "auto"
@@ -69,6 +73,43 @@ def open_executor(
                     f"executor={config.kind} uses Ray from {_min_nodes(config):,} nodes"
                 )
         yield executor
+
+
+def _without_ray(failure: str, error: ExecutorStartError) -> str:
+    reason = first_line(error.__cause__ or error)
+    return f"{failure}: {reason}. Using worker processes, which give the same results"
+
+
+def _begins_without_ray(config: ExecutorConfig, size: int, is_alone: Callable[[], bool]) -> bool:
+    """Return whether `executor=auto` may begin as it would without `up`. Forms set `min_nodes`."""
+    is_small = worth_starting(config, size).kind == "processes"
+    return config.min_nodes is None and is_small and is_alone()
+
+
+@contextmanager
+def _joining_late(
+    shared: SharedRay,
+    config: ExecutorConfig,
+    log: LogTarget | None,
+    needs: Needs,
+    warn: Callable[[str], None],
+    is_alone: Callable[[], bool],
+) -> Iterator[Executor]:
+    with ExitStack() as stack:
+        processes = stack.enter_context(_start_processes(config, log, needs))
+
+        def join() -> Executor | None:
+            on_ray = config.model_copy(update={"kind": "ray_local"})
+            if (now := find_shared_ray(shared.workspace)) is None:  # `down` has come in between
+                return None
+            try:
+                return stack.enter_context(_start(on_ray, log, needs, warn, now))
+            except ExecutorStartError as error:
+                warn(_without_ray(NO_SHARED_RAY, error))
+                processes.reason = NO_SHARED_RAY
+                return None
+
+        yield LateRay(processes, join, is_alone)
 
 
 def worth_starting(
@@ -84,8 +125,12 @@ def worth_starting(
     return config.model_copy(update={"kind": "ray_local"}) if config.kind == "auto" else config
 
 
-def describe_start(config: ExecutorConfig, size: int, workspace: Path) -> str:
+def describe_start(
+    config: ExecutorConfig, size: int, workspace: Path, is_alone: Callable[[], bool]
+) -> str:
     """Say what `open_executor` is about to do."""
+    if _shared_ray(config, workspace) and _begins_without_ray(config, size, is_alone):
+        return "starting processes"
     kind = worth_starting(config, size, workspace).kind
     is_shared = kind == "ray_local" and _shared_ray(config, workspace)
     return "joining the Ray of quorumlab up" if is_shared else f"starting {kind}"
@@ -128,7 +173,7 @@ def _start(
             os.setpriority(os.PRIO_PROCESS, 0, config.nice)
         return nullcontext(InlineExecutor())
     if config.kind == "processes":
-        return _start_processes(_fitting(config, needs), log)
+        return _start_processes(config, log, needs)
     from quorumlab.tasks.execution.ray_executor import ray_executor
     from quorumlab.tasks.execution.shared_executor import shared_executor
 
@@ -140,10 +185,10 @@ def _start(
 
 
 def _start_processes(
-    config: ExecutorConfig, log: LogTarget | None
+    config: ExecutorConfig, log: LogTarget | None, needs: Needs
 ) -> AbstractContextManager[Executor]:
     from quorumlab.tasks.execution.process_executor import ProcessExecutor
 
-    n_workers = config.num_cpus or usable_processors()
+    n_workers = _fitting(config, needs).num_cpus or usable_processors()
     in_flight = config.max_in_flight or n_workers + 1
-    return closing(ProcessExecutor(n_workers, in_flight, config.nice, log))
+    return closing(ProcessExecutor(n_workers, in_flight, config.nice, log, needs.preparations))

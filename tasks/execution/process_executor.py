@@ -16,9 +16,10 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
+from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.tasks.child_process import ChildProcess
-from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, WatchedExecutor
+from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
@@ -37,7 +38,9 @@ class Worker(ChildProcess):
         """
         self.nice = nice
         try:
-            super().__init__(WORKER, str(nice), environment=os.environ | WORKER_ENVIRONMENT)
+            super().__init__(
+                WORKER, str(nice), environment=os.environ | WORKER_ENVIRONMENT, is_small=True
+            )
         except OSError as error:
             raise ExecutorStartError(what="a worker process", reason=error) from error
 
@@ -78,10 +81,11 @@ class _Spares:
             self.ready.append(Worker(self.nice))
             self.ready[-1].prepare(preparations)
 
-    def take(self, log: LogTarget | None) -> Worker:
+    def take(self, log: LogTarget | None, preparations: Sequence[Preparation]) -> Worker:
         while self.ready and (self.ready[-1].nice != self.nice or self.ready[-1].wait(0)):
             self.ready.pop().close()
         worker = self.ready.pop() if self.ready else Worker(self.nice)
+        worker.prepare(preparations)
         worker.begin(log)
         return worker
 
@@ -105,7 +109,12 @@ class ProcessExecutor(WatchedExecutor):
     """Executes each batch in one of its worker processes, which are reused."""
 
     def __init__(
-        self, n_workers: int, max_in_flight: int, nice: int = 0, log: LogTarget | None = None
+        self,
+        n_workers: int,
+        max_in_flight: int,
+        nice: int = 0,
+        log: LogTarget | None = None,
+        preparations: Sequence[Preparation] = (),
     ) -> None:
         """Start the workers; jobs beyond their number wait for one that is free.
 
@@ -115,7 +124,7 @@ class ProcessExecutor(WatchedExecutor):
         self.max_in_flight, self._n_workers = max_in_flight, n_workers
         spares = _spares.get(_Spares())
         spares.n_wanted, spares.nice = n_workers, nice
-        self._start = partial(spares.take, log)
+        self._start = partial(spares.take, log, preparations)
         self._is_closed = False
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()

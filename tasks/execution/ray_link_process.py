@@ -29,8 +29,10 @@ CALLS, OFFER = "calls", "environment"
 LEAVE_SECONDS = 1.0
 
 
-def main(command: Connection, folder: Path, name: str) -> None:
+def main() -> None:
     """Import Ray, join it, try a worker, and answer calls. After each step, send None or its failure."""
+    command, (private, name) = from_parent()
+    folder = Path(private)
     try:
         address, runtime_env, variables, nice, wants_trial = command.recv()
     except EOFError:  # the command has given up
@@ -118,5 +120,4 @@ def _end_with(command: Connection, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    parent, (private, job) = from_parent()
-    main(parent, Path(private), job)
+    main()

@@ -17,6 +17,7 @@ import traceback
 from multiprocessing.connection import Connection
 from typing import Any
 
+from quorumlab.sim_core.machine.worker_environment import tune_allocator
 from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
@@ -28,6 +29,7 @@ def main() -> None:
     """Serve the socket until the driver closes it."""
     driver, (nice,) = from_parent()
     os.nice(int(nice))
+    tune_allocator()
     try:
         while callable(message := driver.recv()):
             message()

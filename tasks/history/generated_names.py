@@ -5,7 +5,6 @@ A generated name follows from the runs alone. Two commands can share it, and dif
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
@@ -13,21 +12,21 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.methods.choice import first_plan, method_of
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.schema import dump_for_key
 
 
-def named_apart(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
-    """Give an unnamed experiment a name of its own if its usual one has other checks or goals."""
+def name_apart(config: ExperimentConfig, plan: Plan) -> str | None:
+    """Return another name for an unnamed experiment if its usual one has other checks or goals."""
     workspace = Workspace(config.workspace.expanduser().absolute())
     if config.experiment.name is not None or not workspace.has_ledger:
-        return config
-    usual, own = generated_names(config, first_plan(config, points).key)
+        return None
+    usual, own = generated_names(config, plan.key)
     with opened(workspace.folder) as (_, ledger):
         other, has_own = ledger.experiment(usual), ledger.has_experiment(own)
     is_taken = other is not None and _judgement(readable_config(other)) != _judgement(config)
-    return with_name(config, own) if is_taken or has_own else config
+    return own if is_taken or has_own else None
 
 
 def with_name(config: ExperimentConfig, name: str | None) -> ExperimentConfig:
@@ -37,7 +36,7 @@ def with_name(config: ExperimentConfig, name: str | None) -> ExperimentConfig:
 
 
 def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
-    """Return the usual name of an experiment with this key, and the one of `named_apart`."""
+    """Return the usual name of an experiment with this key, and the one of `name_apart`."""
     title, key = config.experiment.title, method_of(config).name_key(key)
     return f"{title}-{key[:8]}", f"{title}-{content_hash([key, _judgement(config)])[:8]}"
 

@@ -7,10 +7,8 @@ from functools import cached_property
 from importlib.metadata import version
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
-from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
@@ -27,36 +25,6 @@ from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
-
-
-def experiment_to_continue(
-    ledger: Ledger, plan: Plan, config: ExperimentConfig
-) -> Experiment | None:
-    """Return the experiment of a plan's name: as it was before its extension, if the plan is that.
-
-    Raises:
-        ConfigurationError: a new one would share the folder of another.
-    """
-    if (existing := ledger.experiment(plan.name)) is None:
-        _expect_own_folder(ledger, plan.name)
-    if existing is None or existing.key == plan.key or existing.state == State.FINISHED:
-        return existing
-    earlier = earlier_experiment(ledger, plan.name)
-    is_earlier = earlier is not None and method_of(config).is_identified_by(plan.key, earlier.key)
-    return earlier if is_earlier else existing
-
-
-def _expect_own_folder(ledger: Ledger, name: str) -> None:
-    """The usual disks of macOS and Windows ignore case. On others, such names have always worked."""
-    workspace = Workspace(ledger.workspace)
-    if not (workspace.experiment(name).exists() or (workspace.folder / "LOGS").exists()):
-        return
-    for other in (each.name for each in ledger.experiments()):
-        if other != name and other.lower() == name.lower():
-            raise ConfigurationError(
-                f"{name} would overwrite the files of {other}, as this disk ignores case. Choose another name",
-                key="experiment.name",
-            )
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:

@@ -12,7 +12,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
+from quorumlab.tasks.history.name_use import Way, use_of_name
 
 
 @dataclass(frozen=True)
@@ -32,6 +32,9 @@ class RenamedExperiment:
 def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperiment | None:
     """Rename the stored experiment of a plan's name, if their runs must not be mixed.
 
+    This happens before the new experiment takes the lock of that name, so it cannot be left to
+    `register`. The name is judged again here, since another command may have started over first.
+
     Raises:
         UserError: the workspace cannot be used, or that experiment is still running.
     """
@@ -40,13 +43,10 @@ def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperimen
     engine = open_engine(workspace.database, config.ledger)
     ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
     try:
-        existing = experiment_to_continue(ledger, plan, config)
-        if existing is None or not has_results(ledger, existing):
+        use = use_of_name(ledger, plan, config)
+        if use.way != Way.START_OVER or use.existing is None:
             return None
-        reason = Growth(ledger, existing, plan, config).why_start_over()
-        if reason is None:
-            return None
-        is_expected = config.experiment.keep_old or existing.state == State.FAILED
-        return RenamedExperiment(keep_old(ledger, workspace, plan.name), reason, is_expected)
+        is_expected = config.experiment.keep_old or use.existing.state == State.FAILED
+        return RenamedExperiment(keep_old(ledger, workspace, plan.name), use.reason, is_expected)
     finally:
         ledger.dispose()

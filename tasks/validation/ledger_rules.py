@@ -9,11 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from sqlalchemy import URL
 
 from quorumlab.sim_core.errors import ValidationFailed
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.coverage import by_model
 from quorumlab.sim_core.ledger.engine import reading_url
 from quorumlab.sim_core.ledger.expectations import LedgerRules, Run, rules_of
@@ -21,9 +23,11 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.ledger.verify import in_batches
+from quorumlab.tasks.helpers import Helpers
 from quorumlab.tasks.validation.library import (
     batches_of_frames,
     error_of,
+    import_library,
     imported_quietly,
     new_context,
 )
@@ -31,6 +35,8 @@ from quorumlab.tasks.validation.suites import Judged, Total, suite_result
 
 ADDRESS = "QUORUMLAB_LEDGER"
 """Placeholder for the database URL, so that Great Expectations never shows its password."""
+VALIDATOR = Helpers(import_library)
+"""A command starts it early, so that the library's import delays neither the runs nor the answer."""
 
 
 def validate_with_great_expectations(
@@ -71,6 +77,14 @@ def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -
             raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
     suites = (suite_result(f"ledger-{table}", table, each) for table, each in by_table.items())
     return replace(report, suites=(suite_result("ledger", "violations by run", counted), *suites))
+
+
+def with_suites_in(
+    workspace: Path, runs: Sequence[Run], report: ValidationReport
+) -> ValidationReport:
+    """Do what `with_suites` does, in a process that has not opened the ledger."""
+    with opened(workspace) as (_, ledger):
+        return with_suites(ledger, runs, report)
 
 
 def _expectation(rules: LedgerRules, name: str) -> Any:

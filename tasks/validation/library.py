@@ -26,6 +26,12 @@ def imported_quietly() -> Iterator[Any]:
         yield great_expectations
 
 
+def import_library() -> None:
+    """Import Great Expectations ahead of its use, with what its first context would import."""
+    with imported_quietly() as great_expectations:
+        new_context(great_expectations)
+
+
 def new_context(great_expectations: Any, **options: Any) -> Any:
     """Return a context that stores nothing and shows no progress bars."""
     context = great_expectations.get_context(mode="ephemeral", **options)

@@ -15,7 +15,7 @@ from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.models.external.edits.text import decoded
 from quorumlab.sim_core.models.external.frozen import executable_of
-from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.pool import host_of, offers_for
 from quorumlab.sim_core.models.external.settings import ExternalExperiment, ExternalSettings
 from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.versions.checkout import outdated
@@ -59,6 +59,7 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
         pack=partial(store.export, frozen),
         other_inputs=other_inputs,
         by_point=_kind_of,
+        preparations=offers_for(points),
         variables={k: v for point in points for k, v in point.hydra.job.copied().items()},
     )
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.models.external.earlier import EARLIER
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
@@ -42,10 +43,13 @@ SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "work
 """The settings that decide what is frozen."""
 
 
-def todays_version(source: ExternalSettings, experiment: object = None) -> Version:
+def todays_version(
+    source: ExternalSettings, experiment: object = None, *, is_for_workers: bool = False
+) -> Version:
     """Return the version of a model's project, which is the same for all points of an experiment.
 
     Only its libraries can differ, where the points' variables decide what the model imports.
+    If it `is_for_workers` of this machine, they can share the import of those libraries.
 
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
@@ -56,10 +60,12 @@ def todays_version(source: ExternalSettings, experiment: object = None) -> Versi
     )
     store = VersionStore(cache.workspace or source.workspace)
     name = None if experiment is None else str(experiment)  # it is not validated yet
-    return cache.once(key, lambda: _freeze(source, store, name))
+    return cache.once(key, lambda: _freeze(source, store, name, is_for_workers=is_for_workers))
 
 
-def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | None) -> Version:
+def _freeze(
+    source: ExternalSettings, store: VersionStore, experiment: str | None, *, is_for_workers: bool
+) -> Version:
     from quorumlab.sim_core.models.external.reuse import identified  # workers need no database
 
     start = project_folder().resolve()
@@ -76,6 +82,8 @@ def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | Non
     if (earlier := EARLIER.get()) is not None:
         draft = earlier.version(source, draft)
     host = Host(source, draft, store)
+    is_forked = parts_of(source.program) is not None and source.isolation != "process"
+    host.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
     libraries = described(host)["libraries"] | executable_of(source)
     version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)
     hold(version, {})

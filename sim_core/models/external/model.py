@@ -137,7 +137,9 @@ class External(
             )
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
         given = _settings_in(values)
-        version = todays_version(given, values.get("experiment", {}).get("name"))
+        name = values.get("experiment", {}).get("name")
+        is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
+        version = todays_version(given, name, is_for_workers=is_for_workers)
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
         found = with_dictionaries(_detected(given, values), host_of(given), values)
         return values | {

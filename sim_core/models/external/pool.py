@@ -3,26 +3,33 @@
 from __future__ import annotations
 
 import json
+import logging
 import os
 import sys
 import time
 import weakref
-from collections.abc import Callable, Generator, Hashable
+from collections.abc import Callable, Generator, Hashable, Iterable
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
+from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.models.external.editing import EditedFiles
 from quorumlab.sim_core.models.external.isolation import Forks
 from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.shared_libraries import (
+    SOCKET,
+    LibraryProcess,
+    LibraryServer,
+)
 from quorumlab.sim_core.models.external.signatures import signature_of
 from quorumlab.sim_core.models.external.spare import Spare
 from quorumlab.sim_core.models.external.worker.calling.head_start import HEAD_START
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
-from quorumlab.sim_core.models.external.worker.libraries import COPY
+from quorumlab.sim_core.models.external.worker.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout
@@ -31,6 +38,7 @@ from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.sim_core.versions.written import WrittenFiles
 
+log = logging.getLogger(__name__)
 MAX_CALLS = 100
 
 
@@ -75,6 +83,11 @@ class Host:
         self._process: ModelProcess | None = None
         self._stop: Callable[[], object] = lambda: None
         self._calls: dict[int, tuple[ExternalSettings, Call]] = {}
+        self.is_for_workers = False
+        """Whether the first process is to import the libraries for the workers of this machine too."""
+        self.libraries = _offered.get((self.key, version.id))
+        self.library_process: LibraryProcess | None = None
+        """The process behind `libraries`, if this host has started it."""
 
     def process(self) -> ModelProcess:
         """Return the process, ready for a run in an unchanged copy.
@@ -88,10 +101,11 @@ class Host:
             self.checkout.reset()
             self.checkout.edit(self._for_import)
             began = time.monotonic()
-            spare, self._spare = self._spare, None
+            spare, self._spare, had_libraries = self._spare, None, self.libraries
             self._process, self.is_clean = self._start(spare), False
             self.description = self._process.description
-            self.start_seconds = time.monotonic() - began + (spare.import_seconds if spare else 0)
+            ahead = spare or had_libraries  # a new interpreter would need their time too
+            self.start_seconds = time.monotonic() - began + (ahead.import_seconds if ahead else 0)
             self._stop = weakref.finalize(self, self._process.close)
             if self._isolation == "none":
                 self.checkout.settle()
@@ -135,6 +149,7 @@ class Host:
         """End a process that has inherited other variables than this one has now."""
         if self._inherited != dict(os.environ):
             self.end_process()
+            self.libraries = None
             for known in (self._signatures, self._calls):
                 known.clear()
 
@@ -184,6 +199,7 @@ class Host:
     def close(self) -> None:
         """End the process and remove the copy."""
         self._stop()
+        self.libraries = self.library_process = None
         (self._spare or self.checkout).close()
 
     def as_spare(self) -> Spare:
@@ -197,7 +213,32 @@ class Host:
         variables = {k: v for k, v in os.environ.items() if not k.startswith("QUORUMLAB_")}
         return self.checkout.root, self.checkout.cwd, names, self._isolation, variables
 
-    def _new_process(self, variables: dict[str, str]) -> ModelProcess:
+    def _forked_process(self) -> ModelProcess | None:
+        """Return a process that has the model's libraries already, or None if there is none."""
+        if self.is_for_workers:
+            self.is_for_workers, address = False, self.checkout.own_folder / SOCKET
+            first = self._new_process(WORKER_ENVIRONMENT | {SHARE_AT: str(address)})
+            pause = first.await_pause()
+            if pause is None:
+                return None
+            if "not_shared" in pause:
+                log.debug("each worker imports the model's libraries: %s", pause["not_shared"])
+                return first
+            first.send({})  # it begins to serve
+            self.library_process = LibraryProcess(first.close)
+            self.libraries = LibraryServer(address, first.environment, pause["isolation_seconds"])
+        if self.libraries is None:
+            return None
+        try:
+            process = self._new_process({}, self.libraries)
+        except ModelFailed as error:
+            log.debug("no fork has the model's libraries: %s", error)
+            return None
+        return None if process.await_pause() is None else process
+
+    def _new_process(
+        self, variables: dict[str, str], server: LibraryServer | None = None
+    ) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
         root = str(checkout.project)
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
@@ -219,12 +260,14 @@ class Host:
             variables,
             checkout.own_folder,
             self._job.without_secrets,
+            server,
         )
 
     def _start(self, spare: Spare | None) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
         self._inherited = dict(os.environ)
-        process = (spare and spare.resume(self._conditions())) or self._new_process({})
+        process = spare.resume(self._conditions()) if spare else self._forked_process()
+        process = process or self._new_process({})
         try:
             found = process.description["libraries"]
         except ModelFailed as error:
@@ -274,6 +317,8 @@ class Host:
 MAX_HOSTS = 4
 _hosts: dict[Hashable, Host] = {}
 _spares: dict[Hashable, Spare] = {}
+_offered: dict[tuple[Hashable, str], LibraryServer] = {}
+"""In a worker: what the driver has offered, by the key of a host and by its version."""
 
 
 def _key_of(settings: ExternalSettings) -> Hashable:
@@ -308,6 +353,32 @@ def host_of(settings: ExternalSettings) -> Host:
         version = store.version(settings.frozen)
         adopt(host := Host(settings, version, store), version)
     return host
+
+
+class Offer:
+    """Lets a worker start the model's processes as forks of the driver's libraries, when it is called.
+
+    The libraries' process lives as long as the driver holds the offer, even if its host is closed.
+    """
+
+    def __init__(self, host: Host) -> None:
+        assert host.libraries is not None
+        self._offered = {(host.key, host.checkout.version.id): host.libraries}
+        self._process = host.library_process
+
+    def __getstate__(self) -> dict[str, object]:
+        return {"_offered": self._offered}
+
+    def __call__(self) -> None:
+        """Accept the offer."""
+        _offered.update(self._offered)
+
+
+def offers_for(points: Iterable[ExternalSettings]) -> tuple[Offer, ...]:
+    """Return an offer for each version of some points whose libraries this process has had imported."""
+    wanted = {(_key_of(point), point.frozen) for point in points}
+    hosts = (host for host in list(_hosts.values()) if host.libraries is not None)
+    return tuple(Offer(host) for host in hosts if (host.key, host.checkout.version.id) in wanted)
 
 
 def expect_next_version(settings: ExternalSettings) -> None:

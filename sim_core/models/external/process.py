@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import os
 import select
 import shlex
@@ -24,6 +25,7 @@ import psutil
 from quorumlab.sim_core.errors import ModelFailed, RunFailed
 from quorumlab.sim_core.model_interface.evidence import Look
 from quorumlab.sim_core.models.external.printed import PrintedOutput
+from quorumlab.sim_core.models.external.shared_libraries import ForkedModel, LibraryServer
 from quorumlab.sim_core.models.external.stacks import stack_below
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
@@ -38,6 +40,7 @@ from quorumlab.sim_core.models.external.worker.protocol import MAX_LINE_BYTES
 from quorumlab.sim_core.models.external.worker.reading.text import MAX_BYTES
 from quorumlab.sim_core.text.messages import shortened
 
+log = logging.getLogger(__name__)
 WORKER = Path(__file__).with_name("worker") / "__main__.py"
 POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""
@@ -65,11 +68,12 @@ class ModelProcess:
         variables: dict[str, str],
         own_folder: Path,
         without_secrets: Callable[[str], str],
+        server: LibraryServer | None = None,
     ) -> None:
-        """Start the worker. Its temporary files go into `own_folder`.
+        """Start the worker, as a fork of `server` if there is one. Its temporary files go into `own_folder`.
 
         Raises:
-            ModelFailed: the interpreter cannot be started.
+            ModelFailed: the interpreter cannot be started, or the server has ended.
         """
         self._first_mb = self._growth_mb = 0.0
         self._is_answering = self._is_closed = False
@@ -85,16 +89,22 @@ class ModelProcess:
         environment = DEFAULTS | os.environ | variables
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder, environment)
+        self.environment = environment | {POSITION: str(position)}
+        self._process: subprocess.Popen[bytes] | ForkedModel
         try:
-            self._process = subprocess.Popen(  # noqa: S603 - the user's own program
-                [python or sys.executable, "-u", str(WORKER), program],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=self._output.descriptor,
-                env=environment | {POSITION: str(position)},
-                cwd=cwd,
-                start_new_session=True,  # so that close() can kill the whole process group
-            )
+            if server is not None:
+                top = own_folder.parent
+                self._process = server.fork(top, self.environment, self._output.descriptor)
+            else:
+                self._process = subprocess.Popen(  # noqa: S603 - the user's own program
+                    [python or sys.executable, "-u", str(WORKER), program],
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=self._output.descriptor,
+                    env=self.environment,
+                    cwd=cwd,
+                    start_new_session=True,  # so that close() can kill the whole process group
+                )
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
         assert self._process.stdout is not None
@@ -137,6 +147,19 @@ class ModelProcess:
             self.close()  # it holds half of an import
             raise
         return cast("Description", description)
+
+    def await_pause(self, *, is_sent: bool = False) -> Response | None:
+        """Let a process go on to its next pause in the model's import, and return what it says there.
+
+        Return None if it has failed. If that is the model's fault, a new process will report it.
+        """
+        try:
+            (response,) = self.ask({}, lambda: None, is_sent=is_sent)
+        except ModelFailed as error:
+            log.debug("a process with a head start is not used: %s", error)
+            self.close()
+            return None
+        return response
 
     def send(self, request: Request) -> None:
         """Send a request without waiting. `ask` with `is_sent` then yields the responses."""

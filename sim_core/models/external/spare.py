@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-import logging
-
-from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.versions.checkout import Checkout
-
-log = logging.getLogger(__name__)
 
 
 class Spare:
@@ -38,10 +33,5 @@ class Spare:
         self.checkout.close()
 
     def _advance(self, *, is_sent: bool = False) -> None:
-        try:
-            (response,) = self._process.ask({}, lambda: None, is_sent=is_sent)
-        except ModelFailed as error:  # if it is the model's fault, the new process reports it
-            log.debug("a spare process is not used: %s", error)
-            self._process.close()
-        else:
+        if (response := self._process.await_pause(is_sent=is_sent)) is not None:
             self.import_seconds += response.get("isolation_seconds", 0.0)

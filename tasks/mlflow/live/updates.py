@@ -12,6 +12,7 @@ from typing import Any, BinaryIO, cast
 
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.fork_servers import fork_server
 from quorumlab.tasks.mlflow.messenger import END_SECONDS, Messenger, Update
 from quorumlab.tasks.mlflow.reminders import is_written, new_reminder
 from quorumlab.tasks.session import LOG, ProgressListener, Session
@@ -19,7 +20,7 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session
 EVERY_SECONDS = 10.0
 """Time before the first update, and between two updates."""
 MANY_POINTS = 20
-"""From so many on, a short simulation gets a publisher too, since it then saves more than its start."""
+"""From so many on, even a publisher that must import everything saves more time than its start takes."""
 INTERRUPTED_SECONDS = 1.0
 """Replaces `END_SECONDS` after Ctrl-C."""
 
@@ -116,7 +117,8 @@ class LiveUpdates:
             threading.Thread(target=self._send, args=[changes], name="mlflow", daemon=True).start()
             yield replace(session, listener=cast("ProgressListener", changes))
             is_alone = session.config.executor.kind == "inline"
-            if changes.has_simulated and changes.n_points >= MANY_POINTS and not is_alone:
+            is_worth_it = fork_server() is not None or changes.n_points >= MANY_POINTS
+            if changes.has_simulated and is_worth_it and not is_alone:
                 try:
                     self._start()
                 except OSError as error:

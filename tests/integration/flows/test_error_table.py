@@ -56,7 +56,7 @@ from quorumlab.tasks.execution.ray_start import invent_token
 from quorumlab.tasks.execution.ray_worker import expect_the_same
 from quorumlab.tasks.execution.simulate_batch import load_checkpoint
 from quorumlab.tasks.monitoring.utilisation import here
-from tests.support.commands.inline import OutcomeListener, listening
+from tests.support.commands.inline import OutcomeListener
 from tests.support.commands.scene import CAUSES, Cause, Scene, caught, causes
 from tests.support.ledger import ledger_troubles
 from tests.support.ledger.ledger_tools import rechain
@@ -203,8 +203,8 @@ def no_prefect_server(scene: Scene) -> QuorumlabError:
 def no_prefect_server_for_tables(scene: Scene) -> str:
     del scene
     listener, nothing = OutcomeListener(), Any
-    with listening(listener), temporary_settings({PREFECT_API_URL: f"{NOWHERE}/api"}):
-        PrefectOrchestrator().show_results(nothing)
+    with temporary_settings({PREFECT_API_URL: f"{NOWHERE}/api"}):
+        PrefectOrchestrator(listener=listener).show_results(nothing)
     return listener.warnings[0]
 
 

@@ -6,7 +6,6 @@ import os
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from unittest.mock import patch
 
 import httpx
 import psutil
@@ -16,13 +15,20 @@ from prefect.settings import get_current_settings
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.services import prefect_server
 from quorumlab.flows.services.prefect_server import begin_server, logged_in, use_server
+from tests.support.commands.children import command_after, is_child
 from tests.support.commands.program import Program, call_prefect
 from tests.support.faults.experiment import is_stopped
+
+PASSWORD = "admin:known-to-the-test"
 
 
 @pytest.fixture
 def program(tmp_path: Path) -> Iterator[Program]:
-    made = Program(tmp_path, {"QUORUMLAB_FAULT": "commit.begin:1:stop"})
+    known = f"from quorumlab.flows.services import processes\nprocesses.random_password = lambda: {PASSWORD!r}"
+    command = command_after(tmp_path / "bin", known)
+    made = Program(
+        tmp_path, {"QUORUMLAB_FAULT": "commit.begin:1:stop"}, command=command, is_cold=True
+    )
     yield made
     made.stop_all()
 
@@ -32,7 +38,7 @@ def expect_closed(server: psutil.Process) -> None:
     assert place.ip == "127.0.0.1"
     url = f"http://{place.ip}:{place.port}/api/admin/version"
     assert call_prefect(url, "GET").status_code == httpx.codes.UNAUTHORIZED
-    login = tuple(server.environ()["PREFECT_SERVER_API_AUTH_STRING"].split(":"))
+    login = tuple(PASSWORD.split(":"))
     assert login[1] not in str(server.cmdline())
     foreign = call_prefect(url, "GET", auth=login, headers={"Origin": "http://evil.example"})
     assert "Access-Control-Allow-Origin" not in foreign.raise_for_status().headers
@@ -51,7 +57,7 @@ def test_temporary_server_refuses_others_and_ends_with_a_killed_command(
     command = psutil.Process(process.pid)
     program.wait_for(process, lambda: is_stopped(process))
     servers = command.children(recursive=True)
-    (server,) = (p for p in servers if "quorumlab.flows.services.temporary_server" in p.cmdline())
+    (server,) = (p for p in servers if is_child(p, "quorumlab.flows.services.temporary_server"))
     expect_closed(server)
     command.kill()
     assert psutil.wait_procs(servers, timeout=60)[1] == []
@@ -65,10 +71,10 @@ def test_temporary_password_and_database_are_neither_inherited_nor_left_behind(
     monkeypatch.setenv("PREFECT_PROFILES_PATH", str(tmp_path / "profiles.toml"))
     monkeypatch.setattr(prefect_server, "_own", started := [])
     prepare_environment(tmp_path)
-    with patch("subprocess.Popen"):
-        begin_server(tmp_path)
-        begin_server(tmp_path)
+    begin_server(tmp_path)
+    begin_server(tmp_path)
     (server,) = started
+    server.kill()
     server.stop()
     use_server()
     with logged_in(), ThreadPoolExecutor() as pool:

@@ -20,7 +20,7 @@ from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.network.entries import KINDS
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.session import LISTENER, ProgressListener, Session
+from quorumlab.tasks.session import ProgressListener, Session
 
 QUICK = {
     "executor": "inline",
@@ -79,16 +79,6 @@ class OutcomeListener(ProgressListener):
         self.outcome = outcome
 
 
-@contextmanager
-def listening(listener: ProgressListener) -> Iterator[None]:
-    """Attach a listener to the experiments in the block."""
-    token = LISTENER.set(listener)
-    try:
-        yield
-    finally:
-        LISTENER.reset(token)
-
-
 def run_inline(
     workspace: Path, *overrides: str, listener: OutcomeListener | None = None
 ) -> Outcome:
@@ -97,8 +87,8 @@ def run_inline(
     quick = [f"{key}={value}" for key, value in QUICK.items() if key not in given]
     config, points = compose_experiment([*quick, *overrides, f"workspace={workspace}"])
     listener = listener or OutcomeListener()
-    with listening(listener), suppress(RunFailed):
-        run_experiment(config, points)
+    with suppress(RunFailed):
+        run_experiment(config, points, listener=listener)
     assert listener.outcome is not None
     return listener.outcome
 

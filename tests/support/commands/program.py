@@ -19,7 +19,7 @@ import httpx
 import psutil
 import psycopg
 
-from quorumlab.flows.services.prefect_server import provide_database
+from quorumlab.flows.services.prefect_database import provide_database
 from tests.support.commands.warm import COMMAND, start_process
 from tests.support.services.ports import free_port
 

@@ -17,7 +17,7 @@ from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from tests.support.commands.inline import OutcomeListener, listening
+from tests.support.commands.inline import OutcomeListener
 
 PLAIN = (
     "profile=edge",
@@ -68,8 +68,8 @@ class Scene:
         """Run a small experiment in this process and return its listener."""
         listener = listener or OutcomeListener()
         config, points = compose_experiment([*PLAIN, *overrides, f"workspace={self.folder}"])
-        with listening(listener), suppress(RunFailed):
-            run_experiment(config, points)
+        with suppress(RunFailed):
+            run_experiment(config, points, listener=listener)
         return listener
 
     def close(self) -> None:

@@ -40,7 +40,7 @@ def test_any_folder_can_hold_a_workspace(
 ) -> None:
     monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path / name))
     monkeypatch.setattr(api, "launch_study", stop)
-    monkeypatch.setattr(deployed, "check_before_start", stop)
+    monkeypatch.setattr(deployed, "prepare", stop)
     config, _ = compose_experiment(["simulation.nodes=8"])
     assert config.workspace == tmp_path / name
     assert composed_by(api.run) == tmp_path / name

@@ -51,13 +51,13 @@ def obstacle_to_fork(sockets_before: set[str]) -> str | None:
         return "its import opens a socket"
     if _has_gpu_library():
         return "it imports a library for GPUs, which do not survive a fork"
-    if _n_threads() > 1:
+    if n_threads() > 1:
         with warnings.catch_warnings():  # libraries that are ready for a fork end their threads now
             warnings.simplefilter("ignore", DeprecationWarning)
             if (child := os.fork()) == 0:
                 os._exit(0)
         os.waitpid(child, 0)
-    return "its import starts threads" if _n_threads() > 1 else None
+    return "its import starts threads" if n_threads() > 1 else None
 
 
 def holds_in_fork(test: Callable[[], bool]) -> bool:
@@ -79,7 +79,8 @@ def _has_gpu_library() -> bool:
     return bool(is_for_gpus) or (has_proc() and "/libcuda.so" in _read(Path("/proc/self/maps")))
 
 
-def _n_threads() -> int:
+def n_threads() -> int:
+    """Return how many threads this process has that a fork would miss."""
     if not has_proc():  # those of compiled code are left to the trial
         return len(sys._current_frames())  # noqa: SLF001
     names = []

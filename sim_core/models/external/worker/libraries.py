@@ -15,6 +15,8 @@ from .protocol import Values, is_own_file
 COPY = "QUORUMLAB_COPY"
 """Variable with the copy's `top` folder, the project's own `root`, the `modules` that it imports, and the
 user's `isolation`."""
+SHARE_AT = "QUORUMLAB_SHARE_AT"
+"""Variable that asks for `shared_libraries`, with the address at which the server is to listen."""
 MAX_HASHED_BYTES = 2**20
 """Larger files of a library count by their size."""
 AGENTS = "quorumlab.mesa"

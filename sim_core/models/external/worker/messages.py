@@ -77,6 +77,7 @@ class Response(TypedDict, total=False):
     holds_files: bool
     cpu_seconds: float
     isolation_seconds: float  # from the request to the call of the model
+    not_shared: str  # in the pause of `shared_libraries`: why the process stays an ordinary one
     rss_mb: float
     # The end of a task
     trial: Values

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import os
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from posix import stat  # the watches replace that of `os`
@@ -81,6 +81,25 @@ def begin() -> None:
     if stat(_watch.journal).st_size:
         os.truncate(_watch.journal, 0)
     _watch.pid, _watch.position = os.getpid(), 0
+
+
+def move(moved: Callable[[str], str]) -> None:
+    """Go on in another copy of the project, as if all events so far had happened there."""
+    journal = Path(moved(_watch.journal))
+    with unnoticed():
+        journal.touch()
+    _watch.journal = str(journal)
+    read = {moved(path): stamp for path, stamp in _read.items()}
+    for path in read.keys() - _read.keys():  # the other copy of a file has another time
+        found = stat(path)
+        read[path] = [found.st_size, found.st_mtime_ns]
+    used = [moved(event) for event in _used]
+    searched = {kind: set(map(moved, paths)) for kind, paths in _searched.items()}
+    forget()
+    _read.update(read)
+    _used.update(dict.fromkeys(used))
+    _searched.update(searched)
+    begin()
 
 
 def forget() -> None:

@@ -19,6 +19,7 @@ STACK_SIGNAL = signal.SIGURG
 """A process without a handler ignores it."""
 
 _counters: list[memoryview] = []
+_stack_files: list[int] = []
 
 
 def step_counter(folder: Path) -> memoryview:
@@ -29,9 +30,13 @@ def step_counter(folder: Path) -> memoryview:
 
 def share_position() -> None:
     """Open the files, for this process and its forks."""
+    _counters.clear()  # this closes those of a fork server, so the new files get their numbers
+    while _stack_files:
+        os.close(_stack_files.pop())
     if folder := os.environ.get(POSITION):
         _counters.append(step_counter(Path(folder)))
-        faulthandler.register(STACK_SIGNAL, os.open(Path(folder, STACK), os.O_WRONLY | os.O_APPEND))
+        _stack_files.append(os.open(Path(folder, STACK), os.O_WRONLY | os.O_APPEND))
+        faulthandler.register(STACK_SIGNAL, _stack_files[0])
 
 
 def note_step(step: int) -> None:

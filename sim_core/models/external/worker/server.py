@@ -35,7 +35,7 @@ from .ending import (
     release_model,
     wait_for_threads,
 )
-from .libraries import copy, import_from_copy
+from .libraries import SHARE_AT, copy, import_from_copy
 from .messages import Request, Response
 from .position import share_position
 from .protocol import PRINTED, WORKER, format_error
@@ -65,9 +65,15 @@ def main(target: str, mode: str = "") -> None:
     import_from_copy()
     opened.install()
     model = Target(target)
+    reply = partial(send_and_wait, responses, requests)
     if os.environ.pop(HEAD_START, "") and isinstance(model.python, PythonModel):
-        reply = partial(send_and_wait, responses, requests)
         model.python.before_import = partial(import_libraries_and_wait, reply=reply)
+    if (address := os.environ.pop(SHARE_AT, "")) and isinstance(model.python, PythonModel):
+        from .shared_libraries import SharedImport
+
+        model.python.before_import = SharedImport(
+            address, model, (requests, responses), reply
+        ).pause
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -31,6 +31,14 @@ class Target:
             from .python_script import PythonScript  # other models start sooner without it
 
             self.python = PythonScript(text)
+
+    def move(self, moved: Callable[[str], str]) -> None:
+        """Go on in another copy of the project. The model's own code has not been imported yet."""
+        assert isinstance(self.python, PythonModel)
+        python = self.python
+        self.text = python.target = moved(self.text)
+        self.folder = python.folder = Path.cwd()
+        python.location, python.import_root = moved(python.location), moved(python.import_root)
 
     @cached_property
     def _commands(self) -> tuple[Command, Program]:

@@ -15,6 +15,8 @@ from .libraries import copy
 REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
 """Neither command follows the links in a folder."""
 PR_SET_CHILD_SUBREAPER = 36
+STAY = signal.SIGWINCH
+"""See `stay_until_the_end`. A process without a handler ignores it."""
 
 
 def start_watcher() -> None:
@@ -41,11 +43,24 @@ def start_watcher() -> None:
             kill_descendants()
             exit_like(status)
 
+    def wait_for_end(*_: object) -> None:
+        while True:
+            signal.pause()
+
     signal.signal(signal.SIGCHLD, exit_if_ended)
+    signal.signal(STAY, wait_for_end)
     exit_if_ended()
     while not is_abandoned(None):  # macOS also returns, with nothing, while a request is unread
         time.sleep(0.01)
     end_all()
+
+
+def stay_until_the_end() -> None:
+    """Let the watcher of this process wait for its end, even if the engine dies.
+
+    A fork server needs that. Its children have watchers of their own, which must remove their copies.
+    """
+    os.kill(os.getppid(), STAY)
 
 
 def is_abandoned(timeout: int | None) -> bool:

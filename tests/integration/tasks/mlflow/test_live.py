@@ -20,7 +20,6 @@ from quorumlab.tasks.mlflow.reminders import left_reminders
 from quorumlab.tasks.session import ProgressListener
 from tests.integration.tasks.mlflow.test_additions import annotate, expect_annotations
 from tests.integration.tasks.mlflow.test_tracking import KilledError, client_of
-from tests.support.commands.inline import listening
 from tests.support.surface.services import lost_in_mlflow
 
 MODEL = """
@@ -70,8 +69,10 @@ def watch(folder, ledger, monkeypatch):
 
 def run(folder, listener, *overrides):
     settings = [*SETTINGS, *overrides, f"workspace={folder}"]
-    with listening(listener), suppress(RunFailed, KilledError):
-        run_experiment(*compose_experiment(settings, multirun=SWEEP[0] in overrides))
+    with suppress(RunFailed, KilledError):
+        run_experiment(
+            *compose_experiment(settings, multirun=SWEEP[0] in overrides), listener=listener
+        )
     return listener
 
 

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.clean import REPORT
+from quorumlab.flows.clean_up import REPORT
 from quorumlab.flows.commands.delete import delete_named
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment

@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.commands.run import stored_experiment
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.stored_settings import stored_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import first_plan
@@ -21,7 +21,7 @@ from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.outcome import Outcome
-from tests.support.commands.inline import OutcomeListener, listening, run_inline
+from tests.support.commands.inline import OutcomeListener, run_inline
 
 SMALL = "simulation={nodes: 8, flows_per_node: 10, steps: 20}"
 FACTORS = (
@@ -68,8 +68,8 @@ def composed(folder: Path, *overrides: str) -> NetworkExperiment:
 
 def execute(config: NetworkExperiment, points: Sequence[Point], watcher: Watcher) -> Outcome | None:
     """Return the outcome; None where it was interrupted."""
-    with listening(watcher), suppress(RunFailed, KeyboardInterrupt):
-        run_experiment(config, points)
+    with suppress(RunFailed, KeyboardInterrupt):
+        run_experiment(config, points, listener=watcher)
     return watcher.outcome
 
 

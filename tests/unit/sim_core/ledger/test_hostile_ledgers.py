@@ -15,9 +15,10 @@ from rich.console import Console
 
 from quorumlab.flows.commands.inspect import show_experiments, show_runs, verify_workspace
 from quorumlab.flows.commands.reconcile import find_repairs
-from quorumlab.flows.commands.run import check_before_start, stored_experiment
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
+from quorumlab.flows.launch import prepare
+from quorumlab.flows.stored_settings import stored_experiment
 from quorumlab.sim_core.errors import ExperimentConflict, QuorumlabError, WorkspaceError
 from quorumlab.sim_core.folders.workspace import Workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import opened
@@ -150,7 +151,7 @@ class Target:
         show_runs(self.folder, "target", console)
 
     def resume(self) -> None:
-        check_before_start(*stored_experiment(self.folder, "target"))
+        prepare(*stored_experiment(self.folder, "target"))
 
     def reconcile(self) -> None:
         with opened(self.folder) as (_, ledger):

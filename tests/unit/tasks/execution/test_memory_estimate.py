@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.launch import prepare
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.machine.operating_system import MIB
@@ -61,7 +61,7 @@ def test_runs_that_do_not_fit_at_once_are_refused() -> None:
 def test_edge_refuses_what_needs_more_than_a_small_machine() -> None:
     config, points = compose_experiment(["profile=edge", "simulation.nodes=200000"])
     with pytest.raises(ConfigurationError, match=r"limits\.max_estimated_mb allows"):
-        check_before_start(config, points)
+        prepare(config, points)
 
 
 def test_partitioned_network_uses_several_workers_for_one_run() -> None:

@@ -33,7 +33,8 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
         Unusable: a new process would import something else.
     """
     began, folder, file = time.time(), Path.cwd(), Path(location).absolute()
-    root, statements, read = import_root(file), list(_first_imports(file)), opened.report()["read"]
+    root = import_root(file)
+    statements, read = list(first_imports(file, root)), opened.report()["read"]
     of_packages = {each for each in sys.path if not each.startswith(copy()["top"])}
     exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 - the model's own imports
     inputs = (
@@ -44,15 +45,14 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     reply({"done": True, "isolation_seconds": time.time() - began})
     os.chdir(folder)  # it was made anew
     importlib.invalidate_caches()
-    is_alike = list(_first_imports(file))[: len(statements)] == statements
+    is_alike = list(first_imports(file, import_root(file)))[: len(statements)] == statements
     if has_moved or not is_alike or import_root(file) != root or _last_change(inputs) >= began:
         raise Unusable("the libraries must be imported again")
     reply({"done": True})
 
 
-def _first_imports(file: Path) -> Iterator[str]:
+def first_imports(file: Path, root: Path) -> Iterator[str]:
     """Yield the statements that Python executes first, as long as they only import libraries."""
-    root = import_root(file)
     packages = [root / folder / "__init__.py" for folder in file.relative_to(root).parents][-2::-1]
     for source in filter(Path.is_file, [*packages, file]):
         tree = ast.parse(source.read_bytes())

@@ -1,4 +1,4 @@
-"""The `clean` command: remove data that is not needed to resume, verify or extend a run.
+"""Remove data that is not needed to resume, verify or extend a run: by `clean`, or after an experiment.
 
 It needs no lock: files are removed only where no running process can need them, and rows
 together with the claims of the processes that wrote them.

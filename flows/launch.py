@@ -1,0 +1,203 @@
+"""The way from a composed study to its results, which every entry point takes.
+
+The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps,
+and through each of them once:
+
+1. *Compose* (`flows.config.compose`): Hydra merges the settings, and a sweep becomes points.
+2. *Bind* (`Preparation.complete`, within composing): the model's project is frozen and the model is
+   tried, because its parameters and their defaults are part of the settings.
+3. *Plan* (`prepare`): the points become runs. Their keys give the experiment's key.
+4. *Name* (`prepare`): the experiment gets its name, and the stored experiment of that name decides
+   whether it is new, goes on, or starts over. The stage `register` confirms that under the lock.
+5. *Run* (`launch_study` for a terminal, `flows.deployed` within a flow run): see `flows.experiment`.
+
+Until step 5, nothing is written to the workspace. So a mistake costs seconds, and leaves nothing behind.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import Any
+
+from rich.console import Console
+
+from quorumlab.flows.clean_up import cleaning_afterwards
+from quorumlab.flows.environment import (
+    TABLES_FOLDER,
+    is_in_flow,
+    prepare_environment,
+    quiet_prefect_console,
+)
+from quorumlab.flows.experiment import report_experiment, run_named
+from quorumlab.flows.failed_extension import ExtensionFailed
+from quorumlab.flows.head_start import DECISIVE, start_services
+from quorumlab.flows.lost_tables import runs_without_tables
+from quorumlab.flows.services.mlflow_pages import store_passed_over
+from quorumlab.flows.services.prefect_server import begin_server, use_server
+from quorumlab.flows.slurm.jobs import Job
+from quorumlab.flows.slurm.status import show_job
+from quorumlab.flows.slurm.submit import is_for_slurm, results_of, submit
+from quorumlab.flows.stored_settings import stored_config
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.flows.terminal.questions import agrees
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
+from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.project_versions import ProjectVersions
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.tasks.history.generated_names import name_apart
+from quorumlab.tasks.history.name_use import Way
+from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.groups import expect_callers_place
+from quorumlab.tasks.name import NamedPlan, name_plan
+from quorumlab.tasks.plan import plan_experiment, renewed
+
+KEEP_OLD = "Keep it under a dated name, and run again?"
+Naming = Callable[[ExperimentConfig, Plan], str | None]
+"""Returns the name of a planned experiment, or None to keep the plan's."""
+_said: set[str] = set()
+"""Warnings that a program gets only at its first experiment."""
+
+
+def prepare(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    *,
+    naming: Naming = name_apart,
+    may_ask: bool = False,
+) -> NamedPlan:
+    """Plan and name an experiment, and check all that can be checked before anything is written.
+
+    If it `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
+
+    Raises:
+        UserError: a point, a data file, the workspace or the name cannot be used.
+    """
+    config, points = renewed(config, points)  # an older release may have stored them
+    config = ProjectVersions.of(load_model(config.model)).continued(config, points)
+    plan = plan_experiment(config, points)
+    if config.tracking.kind != "off":
+        tracking_address(config.tracking, config.workspace)
+        expect_callers_place(config.tracking, config.workspace)
+    name = naming(config, plan)
+    try:
+        named = name_plan(config, points, plan, name)
+    except ExperimentConflict as error:
+        if not (may_ask and agrees(error.problem, KEEP_OLD)):
+            raise
+        named = name_plan(keeping_old(config), points, plan, name)
+    if _has_all_results(named):
+        return replace(named, is_complete=True)
+    with planning_cache(config.workspace, named.name):
+        for example in named.plan.examples:
+            load_model(example.model).check(example)
+    if config.validation.expectations:
+        from quorumlab.tasks.validation.user_expectations import own_expectations
+
+        own_expectations(config.validation.expectations)
+    return named
+
+
+def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
+    """Return a configuration with `experiment.keep_old=true`."""
+    section = config.experiment.model_copy(update={"keep_old": True})
+    return config.model_copy(update={"experiment": section})
+
+
+def _has_all_results(named: NamedPlan) -> bool:
+    """Return whether nothing is left to simulate. The model is not needed then."""
+    use, plan = named.use, named.plan
+    if use is None or use.existing is None or use.way != Way.SAME:
+        return False
+    if use.existing.state not in ENDED and method_of(named.config).is_adaptive:
+        return False  # it may go on with a further round
+    with opened(named.config.workspace) as (_, ledger):
+        rows = ledger.runs_of(plan.name)
+        finished = {row.run_key for row in rows if row.has_result}
+        finished -= {row.run_key for row in runs_without_tables(ledger, rows)}
+    has_all = all(run.spec.run_key in finished for run in plan.runs)
+    return has_all and len(finished) >= (plan.n_in_all or 0)
+
+
+def launch_study(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    console: Console | None = None,
+    *,
+    may_ask: bool = False,
+    terminal: Terminal | None = None,
+    waits: bool = True,
+    as_submitted: Mapping[str, Any] | None = None,
+) -> tuple[str, RunFailed | None]:
+    """Run a study of any kind. Return the name that its results have, and the error if runs failed.
+
+    Unless it `waits`, it returns as soon as SLURM has taken a job. For `as_submitted`, see `Session`.
+
+    Raises:
+        UserError: before anything is started or written.
+    """
+    start_services(config.model_dump(include={*DECISIVE}))
+    with TemporaryFolder() as tables:
+        os.environ[TABLES_FOLDER] = str(tables)  # workers inherit it
+        with accepting_snapshot() if is_for_slurm(config) else nullcontext():
+            named = prepare(config, points, may_ask=may_ask)
+            job = submit(named.config, named.points, named.plan) if is_for_slurm(config) else None
+        workspace = open_workspace(config.workspace)
+        is_first = not any(workspace.experiment(named.name).parent.glob("*"))
+        terminal = terminal or Terminal(console or Console(highlight=False), explains=is_first)
+        warning = store_passed_over(config)
+        if warning is not None and warning not in _said:
+            _said.add(warning)
+            terminal.warn(warning)
+        if job is not None:
+            return _follow(job, terminal, waits=waits)
+        config = named.config.model_copy(update={"workspace": workspace.folder})
+        try:
+            _run_here(replace(named, config=config, as_submitted=as_submitted or {}), terminal)
+        except RunFailed as error:
+            return error.name if isinstance(error, ExtensionFailed) else named.name, error
+    return named.name, None
+
+
+def _follow(job: Job, terminal: Terminal, *, waits: bool) -> tuple[str, RunFailed | None]:
+    if not waits:
+        show_job(job, terminal.console, is_new=True)
+        return job.name, None
+    with terminal.display, results_of(job, terminal.stage):
+        outcome = report_experiment(
+            job.name, stored_config(job.workspace, job.name), listener=terminal
+        )
+    return job.name, None if outcome.state == State.FINISHED else RunFailed(job.progress.error)
+
+
+def _run_here(named: NamedPlan, terminal: Terminal) -> None:
+    config = named.config
+    is_flow = config.orchestrator.kind == "prefect"
+    prepare_environment(config.workspace)  # before Prefect, Ray and MLflow are imported
+    if is_flow and not is_in_flow():
+        begin_server(config.workspace)
+        with terminal.console.status("starting Prefect"):
+            use_server(terminal.warn)
+            quiet_prefect_console()
+    with cleaning_afterwards(config, terminal.console), terminal.display:
+        if not named.is_complete:
+            for note in load_model(config.model).notes_on(named.plan.examples[0]):
+                if note.is_warning:
+                    terminal.warn(note.text)
+        if not is_flow:
+            run_named(named, listener=terminal)
+            return
+        terminal.stage("starting Prefect")
+        from quorumlab.flows.flow_run import run_named_as_flow
+
+        run_named_as_flow(named, terminal)

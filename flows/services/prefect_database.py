@@ -1,0 +1,81 @@
+"""The database of a workspace's Prefect server: where it is, and whether it needs Prefect's migrations."""
+
+from __future__ import annotations
+
+import logging
+import os
+import shutil
+import sqlite3
+import sys
+from contextlib import closing, suppress
+from pathlib import Path
+
+from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.folders.database_templates import kept_template
+from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
+from quorumlab.sim_core.folders.workspace import write_whole
+
+LOG = logging.getLogger("quorumlab.experiment")
+DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
+SQLITE = "sqlite+aiosqlite:///"
+TEMPLATE = Path(sys.prefix) / "prefect.db"
+"""Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
+
+
+def database_of(workspace: Path) -> str:
+    """Return the URL of the database of a workspace's server, or of the one that the user names."""
+    own = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
+    return os.environ.get(DATABASE_URL) or own
+
+
+def prepare_database(workspace: Path) -> str:
+    """Provide the database of a workspace's server, or the one that the user names; return its URL.
+
+    Give it to the server alone. From the environment, a server that Prefect starts for a user's own
+    flow would inherit it, and serve the workspace's deployments without a password.
+    """
+    url = database_of(workspace)
+    if url.startswith(f"{SQLITE}/"):
+        provide_database(Path(url.removeprefix(SQLITE)))
+    return url
+
+
+def provide_database(database: Path) -> None:
+    """Copy Prefect's empty database to a new workspace. Without a copy, Prefect creates its own."""
+    template = TEMPLATE if TEMPLATE.exists() else kept_template("prefect")
+    if database.exists() or not template.exists():
+        return
+    with (
+        suppress(OSError),  # another command was faster
+        TemporaryFolder(database.parent, HIDDEN) as folder,
+    ):
+        copy = shutil.copyfile(template, folder / database.name)
+        os.link(copy, database)
+
+
+def is_migrated(database: Path) -> bool:
+    """Return whether a SQLite file is known to have the newest schema of the installed Prefect.
+
+    To find that out itself, Prefect would load all its migrations at each start.
+    """
+    try:
+        return _revision_of(database) == _newest_revision().read_text("utf-8")
+    except (OSError, sqlite3.Error):  # nothing is known, so Prefect looks for itself
+        return False
+
+
+def note_migration(database: Path) -> None:
+    """Remember the revision of a SQLite file that the installed Prefect has just migrated."""
+    try:
+        write_whole(_newest_revision(), _revision_of(database))
+    except (OSError, sqlite3.Error, QuorumlabError) as error:
+        LOG.info("the next server checks the schema of its database again: %s", error)
+
+
+def _newest_revision() -> Path:
+    return kept_template("prefect").with_suffix(".revision")
+
+
+def _revision_of(database: Path) -> str:
+    with closing(sqlite3.connect(f"{database.as_uri()}?mode=rw", uri=True)) as connection:
+        return repr(connection.execute("SELECT version_num FROM alembic_version").fetchall())

@@ -1,0 +1,38 @@
+"""The settings and points of an experiment in the ledger, as a command needs them to run it again."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.folders.workspace import read_ledger_settings
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
+from quorumlab.sim_core.runs.plan import Point
+
+
+def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, list[Point]]:
+    """Return configuration and points of an experiment in the ledger.
+
+    Raises:
+        UserError: there is no such experiment, or a plug-in that it needs is gone.
+    """
+    with opened(workspace) as (_, ledger):
+        points = stored_points(find_experiment(ledger, name))[1]
+    return stored_config(workspace, name), points
+
+
+def stored_config(workspace: Path, name: str) -> ExperimentConfig:
+    """Return the configuration with which to report an experiment in the ledger.
+
+    Raises:
+        UserError: there is no such experiment.
+    """
+    with opened(workspace) as (place, ledger):
+        config = readable_config(find_experiment(ledger, name))
+    section = config.experiment.model_copy(update={"name": name})
+    changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
+    settings = read_ledger_settings(place)
+    if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
+        changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
+    return config.model_copy(update=changes)

@@ -1,0 +1,56 @@
+"""The stage `name`: give a plan its name, and find out what that name means in the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.tasks.history.generated_names import with_name
+from quorumlab.tasks.history.name_use import NameUse, use_of_name
+
+
+@dataclass(frozen=True)
+class NamedPlan:
+    """An experiment that is ready to run. Nothing of it is written yet."""
+
+    config: ExperimentConfig
+    points: Sequence[Point]
+    first: Plan
+    """The runs with which the study begins."""
+    use: NameUse | None = None
+    """None if no ledger has been asked, as in a new workspace."""
+    is_complete: bool = False
+    """Whether all its runs are known to have results."""
+    as_submitted: Mapping[str, Any] = field(default_factory=dict)
+    """See `Session`."""
+
+    @property
+    def name(self) -> str:
+        """The experiment's name."""
+        return self.first.name
+
+    @property
+    def plan(self) -> Plan:
+        """The first plan, with the points and replicates that stored rounds have added."""
+        return self.first if self.use is None else self.use.plan
+
+
+def name_plan(
+    config: ExperimentConfig, points: Sequence[Point], plan: Plan, name: str | None = None
+) -> NamedPlan:
+    """Return a plan under its own name or another one, with what the ledger says about that name.
+
+    Raises:
+        UserError: the workspace cannot be used, or the name is that of another experiment.
+    """
+    if name is not None:
+        config, plan = with_name(config, name), replace(plan, name=name)
+    if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
+        return NamedPlan(config, points, plan)
+    with opened(config.workspace) as (_, ledger):
+        return NamedPlan(config, points, plan, use_of_name(ledger, plan, config))
