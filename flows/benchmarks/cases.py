@@ -22,6 +22,7 @@ from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import expect_known
 
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
+USUAL_STACK = "quorumlab.flows.benchmarks.usual_stack"
 NO_ISOLATION = "isolation=none"
 DRAWN = "uncertainty.factors={parameters.arrivals: {distribution: lognormal, mean: 1, sd: 0.05}}"
 PRIORS = "calibrate.factors={parameters.speed: {low: 1, high: 2}, parameters.arrivals: {low: 0.5, high: 1}}"
@@ -63,6 +64,9 @@ class Programs:
         cases = [
             self._everyday("mesa", "batch_run"),
             self._everyday("numpy", "pool_numpy"),
+            self._start(),
+            self._everyday("seconds", "batch_run_seconds"),
+            self._everyday("long", "batch_run_long"),
             self._sweep("sweep_300", 300),
             self._sweep("sweep_300_alone", 300, *ALONE),
             self._sweep("sweep_10000", 10_000),
@@ -103,12 +107,18 @@ class Programs:
 
     def _everyday(self, shape: str, script: str) -> Case:
         by_hand = partial(run_module, everyday.__name__, shape)
-        reference = Case(
-            script, "s", partial(by_hand, str(self.scale)), warm_up=partial(by_hand, "0")
-        )
+        warm_up = partial(run_module, everyday.__name__, "start", "0")  # it has the same imports
+        reference = Case(script, "s", partial(by_hand, str(self.scale)), warm_up=warm_up)
+        return Case(f"everyday_{shape}", "s", self._sweep_of(shape), reference, self._tiny_shape())
+
+    def _start(self) -> Case:
+        by_hand = partial(run_module, USUAL_STACK, str(self.scale))
+        reference = Case("usual_stack", "s", by_hand, warm_up=by_hand)
+        return Case("start", "s", self._sweep_of("start"), reference, self._tiny_shape())
+
+    def _sweep_of(self, shape: str) -> Callable[[], Sample]:
         sweep = everyday.arguments(shape, self.scale)
-        sample = partial(run_program, *sweep, *self.overrides, files=[everyday.MODELS])
-        return Case(f"everyday_{shape}", "s", sample, reference, self._tiny_shape())
+        return partial(run_program, *sweep, *self.overrides, files=[everyday.MODELS])
 
     def _shape(self, name: str, shape: str, *settings: str) -> Case:
         script = partial(run_module, pool.__name__, shape, str(self.scale))

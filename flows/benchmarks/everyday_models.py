@@ -1,4 +1,4 @@
-"""Models of the kind that users bring: they import NumPy or Mesa, and a run takes milliseconds."""
+"""Models of the kind that users bring: they import NumPy or Mesa."""
 
 import numpy as np
 from mesa import DataCollector, Model
@@ -63,3 +63,41 @@ class Town(Model):  # type: ignore[misc]
         self.agents.do("look")
         self.happy = sum(self.agents.get("is_happy"))
         self.datacollector.collect(self)
+
+
+class Trader(CellAgent):  # type: ignore[misc]
+    """Walks about, and bets with a trader in its cell."""
+
+    wealth = 1.0
+
+    def step(self) -> None:
+        """Move, and win or lose a share of the poorer one's wealth."""
+        self.move_to(self.cell.neighborhood.select_random_cell())
+        other = self.random.choice(self.cell.agents)
+        stake = self.model.share * min(self.wealth, other.wealth) * self.random.choice((-1, 1))
+        self.wealth += stake
+        other.wealth -= stake
+
+
+class Market(Model):  # type: ignore[misc]
+    """A model of the size of published ones: thousands of agents, and a run takes seconds."""
+
+    def __init__(self, agents: int = 1000, share: float = 0.2, seed: int | None = None) -> None:
+        super().__init__(rng=seed)
+        side = round(agents**0.5)
+        self.share = share
+        self.grid = OrthogonalMooreGrid((side, side), torus=True, random=self.random)
+        for cell in self.random.choices(self.grid.all_cells.cells, k=agents):
+            Trader(self).cell = cell
+        self.datacollector = DataCollector({"gini": Market.gini})
+        self.datacollector.collect(self)
+
+    def step(self) -> None:
+        """Let each trader act once."""
+        self.agents.shuffle_do("step")
+        self.datacollector.collect(self)
+
+    def gini(self) -> float:
+        """Return the Gini coefficient of wealth."""
+        wealth = np.sort(self.agents.get("wealth"))
+        return float(1 + 1 / len(wealth) - 2 * wealth.cumsum().sum() / (len(wealth) * wealth.sum()))
