@@ -116,6 +116,6 @@ profiling:
 limits:
   max_seconds: 300
   memory_mb: null # null: no limit
-  max_runs: 100000
+  max_runs: 1000000
   max_estimated_mb: null # null: the memory of the machine
   attempts: 3

@@ -17,7 +17,7 @@ from rich.progress import track
 from rich.table import Table
 
 from quorumlab.flows.failed_extension import way_back
-from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.stored_plan import stored_plan, stored_spec
 from quorumlab.flows.terminal.experiments import show_list
 from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
@@ -299,9 +299,9 @@ def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:
     """
     for experiment in ledger.experiments():
         if not names or experiment.name in names:
-            for run in stored_plan(ledger, experiment).runs:
-                if run.spec.run_key == run_key:
-                    return run.spec
+            for row in ledger.runs_of(experiment.name, keys=[run_key]):
+                if (spec := stored_spec(stored_plan(ledger, experiment, [row]), row)) is not None:
+                    return spec
     raise UserError(
         f"run {run_key[:12]} cannot be replayed: the code of the model, a data file or the way "
         "quorumlab runs it has changed since; use the commit and packages that summary.json names"

@@ -157,7 +157,7 @@ class LimitsConfig(Frozen):
     model, sets no limit."""
     memory_mb: int | None = Field(None, ge=1)
     """Maximum resident memory of a run's process, checked after each segment."""
-    max_runs: int = Field(100_000, ge=1, le=10_000_000)
+    max_runs: int = Field(1_000_000, ge=1, le=10_000_000)
     """Maximum number of runs per experiment."""
     max_estimated_mb: int | None = Field(None, ge=1)
     """Maximum estimated memory of all concurrent runs. Larger experiments are rejected before they

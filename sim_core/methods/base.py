@@ -155,7 +155,7 @@ class Method(ABC):
         return False
 
     def continued(
-        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Sequence[RunRow]
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
     ) -> Plan:
         """Return a first plan with what the rounds of a stored study have added to it."""
         del before, points, rows

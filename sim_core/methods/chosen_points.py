@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
@@ -47,7 +47,7 @@ class ChoosesPoints(Method):
         return [text] * judge_otherwise()
 
     def continued(
-        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Sequence[RunRow]
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
     ) -> Plan:
         """Return the plan of all stored points."""
         del first

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import count
 
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
-from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.analysis.results import run_records
 from quorumlab.sim_core.analysis.series import expect_named, over_the_agents
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
@@ -31,7 +31,15 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
     Raises:
         ConfigurationError: one is an expression over no series, or nearly the name of a metric.
     """
-    records = collect_results(session.ledger, session.name, with_series=False).records
+    ledger, points = session.ledger, session.experiment().points
+    records = run_records(
+        ledger,
+        session.name,
+        [point["label"] for point in points],
+        [point["values"] for point in points],
+        with_series=False,
+        rows=ledger.runs_of(session.name, begun_only=True),
+    )
     known = metric_names(records)
     kept = _kept_meanings(session, records, asked_before)
     for name, plain in kept.items():

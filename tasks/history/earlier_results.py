@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.findings.findings import NextStep
 from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -32,9 +33,7 @@ def predecessors(session: Session) -> list[Experiment]:
     found = []
     for each in _of_this_command(session):
         is_finished = each.state == State.FINISHED
-        if is_finished or (
-            each.state in ENDED and any(r.is_finished for r in session.ledger.runs_of(each.name))
-        ):
+        if is_finished or (each.state in ENDED and run_counts(session.ledger, each.name).finished):
             if each.name == session.name:
                 break
             found.append(each)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS
@@ -56,14 +56,17 @@ class UntilMethod(Method):
         return self._design.first_round(points)
 
     def continued(
-        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Sequence[RunRow]
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
     ) -> Plan:
         """Give each point at least the replicates that it has."""
         del before, points
-        stored, asked = (Counter(run.point for run in runs) for runs in (rows, first.runs))
-        had = {row.run_key: stored[row.point] for row in rows}
-        firsts = (run for run in first.runs if run.spec.replicate == 0)
-        counts = [max(asked[run.point], had.get(run.spec.run_key, 0)) for run in firsts]
+        n_stored, point_of_first = Counter[int](), dict[str, int]()
+        for row in rows:
+            n_stored[row.point] += 1
+            if row.replicate == 0:
+                point_of_first[row.run_key] = row.point
+        had = {key: n_stored[point] for key, point in point_of_first.items()}
+        counts = [max(len(runs), had.get(runs[0].run_key, 0)) for runs in first.runs.by_point]
         return self.plan(Round(first.points, counts))
 
     def next_round(self, so_far: History) -> Round:

@@ -49,15 +49,15 @@ OVERRIDES = {
     "nested functions": ([f"simulation.nodes=tag(a,sort(float({HUGE})))"], TOO_MANY),
     "product": (["simulation.steps=range(1,9000)", "simulation.nodes=range(1,9000)"], TOO_MANY),
     "sweep of points": (
-        ["simulation.nodes=range(1,9000)", *(f"+points.p{n}=[]" for n in range(20))],
-        "more than limits.max_runs=100000",
+        ["simulation.nodes=range(1,9000)", *(f"+points.p{n}=[]" for n in range(30))],
+        "more than limits.max_runs=1000000",
     ),
     "design": (
         [
-            *("design=grid", "design.levels=400"),
+            *("design=grid", "design.levels=450"),
             "design.factors={churn.crash_rate: {low: 0, high: 1}, churn.recovery_rate: {low: 0.1, high: 1}}",
         ],
-        "more than limits.max_runs=100000",
+        "more than limits.max_runs=1000000",
     ),
     "in a point": ([f"+points.a=['simulation.nodes=shuffle({HUGE})']"], "points.a: Sweep"),
     "interpolations": (

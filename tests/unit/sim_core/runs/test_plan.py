@@ -37,6 +37,17 @@ def test_every_point_and_replicate_has_a_run_of_its_own():
     assert plan().labels == ("base",)
 
 
+def test_runs_are_a_sequence_although_they_are_made_on_demand():
+    runs = plan(*TWO).runs
+    listed = list(runs)
+    assert [runs[place] for place in range(-6, 6)] == listed + listed
+    assert runs[2:5] == tuple(listed[2:5])
+    assert list(runs.run_keys()) == [run.spec.run_key for run in listed]
+    assert list(runs.without({run.spec.run_key for run in listed[:4]})) == listed[4:]
+    with pytest.raises(IndexError):
+        runs[6]
+
+
 def test_runs_carry_the_settings_that_a_worker_needs():
     found = plan(
         experiment={"seed": 0, "replicates": 2},
