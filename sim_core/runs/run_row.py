@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from enum import StrEnum
 from typing import Annotated, Any
 
@@ -16,6 +16,8 @@ from pydantic import (
     StrictFloat,
     StrictInt,
     StrictStr,
+    ValidatorFunctionWrapHandler,
+    WrapValidator,
     with_config,
 )
 
@@ -64,6 +66,12 @@ def _state(word: str) -> State | str:
     return _STATES.get(word, word)
 
 
+def _uncopied(found: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+    return found if type(found) is dict else validate(found)
+
+
+Shared = Annotated[dict[str, Any], WrapValidator(_uncopied)]
+"""An object of JSON that many runs may have in common. Pydantic would give each a copy."""
 Text = Annotated[StrictStr, AfterValidator(_printable)]
 StoredState = Annotated[Text, Field(min_length=1, max_length=40), AfterValidator(_state)]
 """A `State`. An unknown word stays text: it is displayed but otherwise ignored."""
@@ -73,7 +81,7 @@ Seconds = Annotated[StrictFloat, Field(ge=0)]
 
 
 @with_config(ConfigDict(allow_inf_nan=False))
-@dataclass(frozen=True)
+@dataclass(frozen=True, slots=True)
 class RunRow(Mapping[str, Any]):
     """A run of an experiment, with its result at that experiment's horizon.
 
@@ -85,7 +93,7 @@ class RunRow(Mapping[str, Any]):
 
     id: int
     run_key: Hash
-    config: dict[str, Any]
+    config: Shared
     seed: Count
     replicate: Count
     model_version: Text
@@ -115,7 +123,7 @@ class RunRow(Mapping[str, Any]):
     summary: dict[str, StrictFloat | None] | None
     summary_head: Text | None
     validated: Hash | None
-    details: Annotated[dict[str, Any], BeforeValidator(lambda found: found or {})]
+    details: Annotated[Shared, BeforeValidator(lambda found: found or {})]
     """What the model said about the run, see `Progress.details`."""
     timed_by: Seconds | None = None
     first_timed_by: Seconds | None = None
@@ -138,10 +146,15 @@ class RunRow(Mapping[str, Any]):
         return {**(self.summary or {}), **infinite}
 
     def __getitem__(self, column: str) -> Any:
-        return vars(self)[column]
+        if column not in _COLUMNS:
+            raise KeyError(column)
+        return getattr(self, column)
 
     def __iter__(self) -> Iterator[str]:
-        return iter(vars(self))
+        return iter(_COLUMNS)
 
     def __len__(self) -> int:
-        return len(vars(self))
+        return len(_COLUMNS)
+
+
+_COLUMNS = dict.fromkeys(each.name for each in fields(RunRow))
