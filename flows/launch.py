@@ -20,6 +20,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
+from importlib import import_module
 from typing import Any
 
 from rich.console import Console
@@ -188,6 +189,7 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
         begin_server(config.workspace)
         with terminal.console.status("starting Prefect"):
             use_server(terminal.warn)
+            import_module("quorumlab.flows.flow_run")  # Prefect then adds its handlers of logs
             quiet_prefect_console()
     with cleaning_afterwards(config, terminal.console), terminal.display:
         if not named.is_complete:

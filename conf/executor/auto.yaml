@@ -1,4 +1,4 @@
-# Runs on the Ray of `quorumlab up`. Without it, starts Ray if simulations are large, and otherwise worker processes.
+# Starts Ray if simulations are large, and otherwise worker processes. Joins the Ray of `quorumlab up` if the experiment lasts, or is not alone.
 kind: auto
 address: auto # ray_cluster only
 min_nodes: null # smallest network for Ray; null: 1,000, or 1 in deployments and after `up`

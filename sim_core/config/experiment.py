@@ -256,7 +256,7 @@ class ExecutorConfig(Frozen):
     """HOST:PORT of the Ray head node. `auto` uses `RAY_ADDRESS` or the cluster joined with `ray start`."""
     min_nodes: int | None = Field(None, ge=1, le=10_000_000)
     """Minimum network size for Ray. If all networks are smaller, local worker processes are used.
-    Defaults to 1,000 with `executor=auto` outside deployments and without `up`, otherwise to 1."""
+    Defaults to 1,000 with `executor=auto` outside deployments, otherwise to 1."""
     num_cpus: int | None = Field(None, ge=1, le=4_096)
     """Number of worker processes. Defaults to one per CPU."""
     nice: int = Field(0, ge=0, le=19)

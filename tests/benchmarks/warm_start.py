@@ -1,6 +1,6 @@
 """What `quorumlab up` saves a small experiment: `python -m tests.benchmarks.warm_start`.
 
-Each sample is the shape `tiny` as a command, timed until it prints its verdict. One workspace has its
+Each sample is the README's sweep as a command, timed until it prints its verdict. One workspace has its
 services running and the other has none. They take turns, with new seeds, so that no run is reused.
 """
 
@@ -13,27 +13,26 @@ import time
 from pathlib import Path
 from statistics import median
 
-from quorumlab.flows.benchmarks import workloads
 from tests.support.services.ports import free_port
 
 QUORUMLAB = (sys.executable, "-P", "-m", "quorumlab.flows.cli.main")
-TINY = (
-    *("run", "-m", "--model", f"{workloads.__file__}:queue"),
-    *("parameters.speed=1.2,1.5", "experiment.replicates=20"),
+SWEEP = (
+    *("run", "-m", "--model", "mesa.examples:Schelling", "simulation.steps=20"),
+    *("parameters.homophily=0.2,0.4,0.6,0.8,1", "parameters.density=0.5,0.7,0.9"),
 )
-VERDICT, SHARED = "Compared with", "shared through quorumlab up"
+VERDICT = "•"
 ENVIRONMENT = os.environ | {"QUORUMLAB_WORKSPACE": "workspace", "COLUMNS": "200"}
 
 
 def measure(folder, seed, *, is_warm):
     """Return the seconds until the verdict, and until the end."""
-    command, began = [*QUORUMLAB, *TINY, f"experiment.seed={seed}"], time.monotonic()
+    command, began = [*QUORUMLAB, *SWEEP, f"experiment.seed={seed}"], time.monotonic()
     with subprocess.Popen(
         command, cwd=folder, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True
     ) as process:
         lines = [(time.monotonic() - began, line) for line in process.stdout]
     whole = time.monotonic() - began
-    if process.returncode or any(SHARED in line for _, line in lines) != is_warm:
+    if process.returncode:
         sys.exit("".join(line for _, line in lines))
     verdict = next(seconds for seconds, line in lines if line.startswith(VERDICT))
     print(f"{'with' if is_warm else 'without'} up: {verdict:.1f} s of {whole:.1f} s", flush=True)

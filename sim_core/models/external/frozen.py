@@ -82,7 +82,7 @@ def _freeze(
     if (earlier := EARLIER.get()) is not None:
         draft = earlier.version(source, draft)
     host = Host(source, draft, store)
-    is_forked = parts_of(source.program) is not None and source.isolation != "process"
+    is_forked = parts_of(source.program) is not None and source.isolation in (None, "fork")
     host.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
     libraries = described(host)["libraries"] | executable_of(source)
     version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)

@@ -16,6 +16,7 @@ import pytest
 from tests.support.commands.program import Program, ray_workers
 from tests.support.services.ports import free_port
 from tests.support.services.timed_project import (
+    AT_ONCE,
     QUICK,
     TimedProject,
     files_with,
@@ -72,7 +73,7 @@ def test_three_experiments_share_the_cpus_and_no_code_or_variable(services, proj
     small = [project("small", 2, OF_COMMAND="abc"), project("tiny", 3)]
     running = large.sweep(300 * N_CPUS, 0.4)
     large.await_results(running, 4 * N_CPUS)
-    started = [each.sweep(8, 0.2) for each in small]
+    started = [each.sweep(8, 0.2, joins_at_once=False) for each in small]
     runs = [each.results(process, SHARED) for each, process in zip(small, started, strict=True)]
     token = (large.workspace / "ray.token").read_text().strip()
     for page in ("jobs/", "v0/runtime_envs", "v0/tasks?detail=1", "v0/workers?detail=1"):
@@ -88,6 +89,16 @@ def test_three_experiments_share_the_cpus_and_no_code_or_variable(services, proj
     of_ray = Path(part(services, "raylet").cwd())
     assert files_with(SECRET, of_ray, large.workspace) == []
     assert files_with(token, of_ray, large.workspace) == [large.workspace / "ray.token"]
+
+
+def test_experiment_begins_alone_and_joins_when_another_starts(project):
+    first, second = project("first"), project("second")
+    alone = first.results(first.sweep(2, 0.2, joins_at_once=False), f"{N_CPUS} worker process")
+    running = first.sweep(60 * N_CPUS, 0.2, joins_at_once=False)
+    first.await_results(running, N_CPUS)
+    second.results(second.sweep(8, 0.2, joins_at_once=False), SHARED)
+    runs = first.results(running, SHARED)
+    assert (len(runs), runs[:2]) == (60 * N_CPUS, alone)
 
 
 @pytest.mark.parametrize(
@@ -107,7 +118,7 @@ def test_plugin_of_another_python_environment_has_the_commands_surroundings(proj
     other = project("other", OF_COMMAND="abc")
     (other.folder / "numpy.py").write_text("raise SystemExit('a file has hidden a library')")
     script, other.command = str(other.command), tmp_path / "env/bin/python"
-    process = other.start(script, "run", "model=probe", "experiment.name=other", *QUICK)
+    process = other.start(script, "run", "model=probe", "experiment.name=other", AT_ONCE, *QUICK)
     assert {run["position"] for run in other.results(process, SHARED)} == {1_003.5}
 
 
@@ -169,9 +180,9 @@ def run(n, *more):
 
 run(1, "executor=ray_local")
 subprocess.run([sys.argv[1], "up", *sys.argv[2:]], check=True)
-run(2)
+run(2, "executor.min_nodes=1")
 run(3, "executor=ray_local")
-run(4)
+run(4, "executor.min_nodes=1")
 subprocess.run([sys.argv[1], "down"], check=True)
 run(5)
 """

@@ -11,6 +11,8 @@ from typing import Any
 from tests.support.commands.program import Program
 
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "validation=off")
+AT_ONCE = "executor.min_nodes=1"
+"""An experiment that is alone would otherwise join the Ray of `up` only after half a minute."""
 MODEL = """
 import os, time
 import helper
@@ -37,8 +39,12 @@ class TimedProject(Program):
     def workspace(self) -> Path:
         return self._workspace
 
-    def sweep(self, n_runs: int, seconds: float, *more: str) -> subprocess.Popen[str]:
+    def sweep(
+        self, n_runs: int, seconds: float, *more: str, joins_at_once: bool = True
+    ) -> subprocess.Popen[str]:
         """Start the experiment."""
+        if joins_at_once and not any(word.startswith("executor=") for word in more):
+            more = (*more, AT_ONCE)
         size = f"experiment.replicates={n_runs}", f"parameters.seconds={seconds}"
         name = f"experiment.name={self.folder.name}"
         return self.start("run", "--model", "model.py:f", name, *size, *QUICK, *more)

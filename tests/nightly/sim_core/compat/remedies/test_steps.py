@@ -130,7 +130,9 @@ def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, projec
         services, after = started(new, "prefect", "mlflow", "dashboard", "ray")
         assert after["sweep"]["id"] == before["sweep"]["id"]
         assert after["sweep"]["global_concurrency_limit"]["limit"] == 4
-        done = new.run(*words_of(f"{RUN} executor=auto experiment.replicates=4"))
+        done = new.run(
+            *words_of(f"{RUN} executor=auto executor.min_nodes=1 experiment.replicates=4")
+        )
         assert "shared through quorumlab up" in done.stdout, done
         assert values("y") == [7] * 4
 
