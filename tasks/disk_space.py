@@ -46,7 +46,7 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
         for of_points in zip(*((s.kept, s.whole, s.least) for s in sizes.values()), strict=True)
     )
     first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
-    free = shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
+    free = free_bytes(config)
     copies = 1 + _n_checkpoints(config, runs[0].spec)
     also, room = " with their checkpoints" * (copies > 1), free / copies
     if kept > room and (first.is_chosen or not first.may_end_early):
@@ -76,6 +76,12 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
     if first.is_chosen or kept > NOTABLE_BYTES:
         return f"about {decimal(copies * kept)}{also}, of {decimal(free)} that are free"
     return ""
+
+
+def free_bytes(config: ExperimentConfig) -> int:
+    """Return the free space on the disk of the workspace, which need not exist yet."""
+    place = config.workspace.expanduser().absolute()
+    return shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
 
 
 def _n_checkpoints(config: ExperimentConfig, spec: RunSpec) -> int:

@@ -22,6 +22,7 @@ from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
@@ -30,9 +31,11 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.disk_space import note_on_tables, without_result
+from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
 
 DESCRIBED_POINTS = 4
+NOTABLE_MB = 200
+"""If the results take more memory, the estimate says how much."""
 
 
 @accepting_snapshot()
@@ -66,6 +69,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
             *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
+            *_shortages(totals, config),
         ]
     for line in lines:
         console.print(f"{line.title:<12} {line!s}", soft_wrap=True, markup=False)
@@ -137,14 +141,29 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
     yield Note(
         "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
     )
-    yield Note(
-        "memory",
-        f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together",
+    memory = (
+        f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together"
     )
+    if totals.results_mb > NOTABLE_MB:
+        memory += f"; {_rounded(totals.results_mb)} MB of it for the results, in this command's own"
+    yield Note("memory", memory)
     yield Note(
         "disk",
         f"{about} {_rounded(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
     )
+
+
+def _shortages(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
+    """Warn if this machine lacks the memory for the results, or the disk space."""
+    advice = "Run fewer replicates or points"
+    if totals.results_mb > (memory_mb := usable_memory_mb()):
+        text = f"this machine has only {_rounded(memory_mb)} MB of memory. {advice}"
+        yield Note("note", text, is_warning=True)
+    if totals.cost.disk_mb > (free_mb := free_bytes(config) / 1e6):
+        text = (
+            f"the disk has only {_rounded(free_mb)} MB free. {advice}, or choose another workspace"
+        )
+        yield Note("note", text, is_warning=True)
 
 
 def _duration(seconds: float) -> str:

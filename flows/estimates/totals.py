@@ -18,6 +18,7 @@ from quorumlab.flows.estimates.storage import Stored
 from quorumlab.flows.estimates.trial import Trial
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.machine.operating_system import usable_memory_mb
+from quorumlab.sim_core.methods.base import POINT_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, shared_steps
@@ -45,7 +46,7 @@ RAY = Cost(5.0, 750)
 WORKER = Cost(memory_mb=70)
 """Without the model."""
 RUN = Cost(0.0008, 0.005, 0.0012)
-POINT = Cost(0.008, 0.04, 0.002)
+POINT = Cost(0.008, POINT_MB, 0.002)
 PUBLISHED_POINT = Cost(0.018, 0, 0.013)
 VALUE = Cost(1.5e-6, 0, 3e-6)
 """One value of a series, on its way from the ledger to `steps.parquet`."""
@@ -59,6 +60,8 @@ class Totals:
 
     cost: Cost
     n_workers: int
+    results_mb: float = 0.0
+    """The part of the memory that grows with the runs and points. One process holds all of it."""
 
 
 def slowness() -> float:
@@ -97,7 +100,8 @@ def estimate(
         memory_mb=added.memory_mb + workers * _model_mb(trials, own_mb),
         disk_mb=added.disk_mb + float(n_bytes[points].sum()) / 1e6,
     )
-    return Totals(total, workers)
+    results = _sum((RUN, len(plan.runs)), (POINT, len(plan.labels)))
+    return Totals(total, workers, results.memory_mb)
 
 
 def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> NDArray[np.float64]:

@@ -17,6 +17,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
@@ -25,6 +26,10 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shortened
 
 STEPS = "simulation.steps"
+POINT_MB = 0.04
+"""What a point takes in the command's own process. That is many times as much as a run."""
+MANY_POINTS = 100_000
+"""More points than this must fit into memory, although `limits.max_runs` may allow them."""
 
 
 class Method(ABC):
@@ -233,7 +238,7 @@ class Method(ABC):
         """Check the largest possible number of runs.
 
         Raises:
-            ConfigurationError: it is above `limits.max_runs`.
+            ConfigurationError: it is above `limits.max_runs`, or the points do not fit into memory.
         """
         n, limit = self.most_replicates, self.config.limits.max_runs
         if n_points * n > limit:
@@ -241,6 +246,14 @@ class Method(ABC):
                 f"{n_points} points x {n} replicates{remark} are {n_points * n} runs, "
                 f"more than limits.max_runs={limit}"
             )
+        if n_points > MANY_POINTS:
+            allowed_mb = self.config.limits.max_estimated_mb or usable_memory_mb()
+            if n_points * POINT_MB > allowed_mb:
+                raise ConfigurationError(
+                    f"{n_points:,} points need about {n_points * POINT_MB:,.0f} MiB of memory, "
+                    f"but there are {allowed_mb:,.0f}. Choose fewer points, draw the values with "
+                    "uncertainty.factors instead, or raise limits.max_estimated_mb"
+                )
 
     def plan_notes(self, n_runs: int) -> list[Note]:
         """Return what a dry run says about the runs."""

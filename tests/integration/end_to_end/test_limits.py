@@ -49,12 +49,12 @@ OVERRIDES = {
     "nested functions": ([f"simulation.nodes=tag(a,sort(float({HUGE})))"], TOO_MANY),
     "product": (["simulation.steps=range(1,9000)", "simulation.nodes=range(1,9000)"], TOO_MANY),
     "sweep of points": (
-        ["simulation.nodes=range(1,9000)", *(f"+points.p{n}=[]" for n in range(30))],
+        ["simulation.nodes=range(1,9000)", *(f"+points.p{n}=[]" for n in range(120))],
         "more than limits.max_runs=1000000",
     ),
     "design": (
         [
-            *("design=grid", "design.levels=450"),
+            *("design=grid", "design.levels=400", "experiment.replicates=10"),
             "design.factors={churn.crash_rate: {low: 0, high: 1}, churn.recovery_rate: {low: 0.1, high: 1}}",
         ],
         "more than limits.max_runs=1000000",

@@ -10,6 +10,7 @@ import pytest
 from numba.core.compiler_lock import global_compiler_lock
 
 from quorumlab import ModelSettings, StepModel
+from quorumlab.flows.commands import dry_run as dry_run_command
 from quorumlab.flows.estimates import sampling, trial
 from quorumlab.sim_core import model_registry
 from tests.support.commands.inline import QUICK, call
@@ -58,6 +59,16 @@ def test_costly_point_among_cheap_ones_counts_and_no_file_is_left() -> None:
     printed = dry_run("writes", "-m", sizes, "experiment.replicates=50")
     assert megabytes(printed["disk"]) == pytest.approx(50, rel=0.1)
     assert [path.name for path in Path().iterdir()] == ["models.py"]
+
+
+def test_million_runs_are_allowed_and_compared_with_the_machine(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(dry_run_command, "usable_memory_mb", lambda: 1_000)
+    printed = dry_run("writes", "-m", "parameters.size=range(10)", "experiment.replicates=100000")
+    assert printed["runs"].startswith("1000000 ")
+    assert "MB of it for the results" in printed["memory"]
+    assert "has only 1,000 MB of memory" in printed["note"]
 
 
 def test_long_run_is_judged_by_its_first_steps(monkeypatch: pytest.MonkeyPatch) -> None:

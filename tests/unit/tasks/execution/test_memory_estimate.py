@@ -11,7 +11,8 @@ from quorumlab.flows.launch import prepare
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.machine.operating_system import MIB
-from quorumlab.sim_core.methods.choice import first_plan
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.choice import first_plan, method_of
 from quorumlab.sim_core.models.network.dry_run import COPIES, estimated_mb
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.network.settings import NetworkConfig
@@ -67,6 +68,17 @@ def test_edge_refuses_what_needs_more_than_a_small_machine() -> None:
 def test_partitioned_network_uses_several_workers_for_one_run() -> None:
     assert n_workers(ExecutorConfig(num_cpus=8, partitions=4)) == 2
     assert n_workers(ExecutorConfig(num_cpus=2, partitions=4)) == 1
+
+
+def test_very_many_points_must_fit_into_memory() -> None:
+    def method(megabytes: int) -> Method:
+        settings = {"experiment": {"replicates": 1}, "limits": {"max_estimated_mb": megabytes}}
+        return method_of(NetworkExperiment.model_validate(settings))
+
+    method(1_000).check_run_limit(100_000)
+    with pytest.raises(ConfigurationError, match=r"500,000 points need .* limits.max_estimated_mb"):
+        method(1_000).check_run_limit(500_000)
+    method(32_000).check_run_limit(500_000)
 
 
 def test_more_runs_than_the_limit_are_refused() -> None:
