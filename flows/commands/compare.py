@@ -65,6 +65,7 @@ def compare_experiments(
     # Imported here, because `parse_smallest` works without `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.ledger.access import find_experiment
+    from quorumlab.sim_core.ledger.counts import model_versions
     from quorumlab.sim_core.ledger.row_checks import readable_config
     from quorumlab.sim_core.methods.conclusion import reading_method
     from quorumlab.sim_core.methods.history import History
@@ -87,7 +88,7 @@ def compare_experiments(
     runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():
         results, seed = found[name], configs[name].experiment.seed
-        versions = tuple(sorted({run.model_version for run in ledger.runs_of(name)}))
+        versions = tuple(model_versions(ledger, name))
         counts = sum(r.state == "finished" for r in results.records), len(results.records)
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
         about.append(
@@ -96,10 +97,7 @@ def compare_experiments(
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
-        records += [
-            replace(record, label=prefix + record.label)
-            for record in methods[name].comparable(runs[name], name)
-        ]
+        records += _relabelled(methods[name].comparable(runs[name], name), prefix)
     first, *others = (experiment.config for experiment in experiments.values())
     provenance = Provenance.of(stored_model(first["model"]))
     changes = [
@@ -129,7 +127,8 @@ def compare_experiments(
         question = replace(question, over_draws=False)
         notes.append("the experiments differ in their uncertain inputs, so their means are tested")
     if len(names) == 1:
-        so_far = History(ledger, experiments[names[0]]).with_records(runs[names[0]])
+        # One experiment has all the metrics that it names, so its means are known already.
+        so_far = History(ledger, experiments[names[0]], found[names[0]])
         page = methods[names[0]].answer(so_far, question)
     else:
         page = compared(ledger, labels, records, question, configs[names[0]].output.time)
@@ -149,6 +148,13 @@ def compare_experiments(
         write_report(ReportData(title, origins, labels, records, page), pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}
+
+
+def _relabelled(records: Sequence[RunRecord], prefix: str) -> Sequence[RunRecord]:
+    if not prefix:
+        return records
+    labels = {label: prefix + label for label in {record.label for record in records}}
+    return [replace(record, label=labels[record.label]) for record in records]
 
 
 def expect_one_version(

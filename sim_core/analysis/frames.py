@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -24,34 +27,56 @@ StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 VALUES_AT_ONCE = 250_000
 VALUES_PER_STEP = 10
 """Assumed at least, since one row of the ledger may hold many."""
+RUNS_AT_ONCE = 5_000
+ABSENT = float("nan")
+"""Stands in a table for a setting or a metric that a run does not have."""
 LONG_TEXT = 64
 """A setting with a longer text is a category among the steps, so that no row has a copy of it."""
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
     """Return a row per run: identity, the point's values, drawn values, seed, state, metrics."""
-    drawn = {key for record in records for key in record.drawn or ()}
-    settings = {key for record in records for key in record.point} | drawn
+    import pandas as pd
+
+    shapes = dict.fromkeys(
+        (tuple(r.point), tuple(r.drawn or ()), tuple(r.metrics)) for r in records
+    )
+    drawn = {key for _, keys, _ in shapes for key in keys}
+    settings = {key for keys, _, _ in shapes for key in keys} | drawn
     taken = COLUMNS | settings | {"model_seed"} | ({"draw"} if drawn else set())
-    rows = [
-        {
-            "run_id": r.run_id,
-            "label": r.label,
-            **r.point,
-            **(r.drawn or {}),
-            "replicate": r.replicate,
-            **({"draw": r.draw} if drawn else {}),
-            "model_seed": r.model_seed,
-            "state": r.state,
-            "steps": r.steps,
-            "ledger_head": r.ledger_head,
-            "ledger_rows": r.ledger_rows,
-            **{PREFIX + m if m in taken else m: value for m, value in r.metrics.items()},
-            "error": r.error,
-        }
-        for r in records
-    ]
-    return _frame_of(rows, settings)
+    middle = ["replicate", "draw", "model_seed", "state", "steps", "ledger_head", "ledger_rows"]
+    if not drawn:
+        middle.remove("draw")
+    readers: dict[str, Callable[[RunRecord], Any]] = {}
+    for of_point, of_draw, metrics in shapes:  # columns are in the order of their first appearance
+        readers |= {name: attrgetter(name) for name in ("run_id", "label")}
+        readers |= {key: partial(_setting, key) for key in (*of_point, *of_draw)}
+        readers |= {name: attrgetter(name) for name in middle}
+        readers |= {PREFIX + m if m in taken else m: partial(_metric, m) for m in metrics}
+        readers["error"] = attrgetter("error")
+    columns = {}
+    for name, read in readers.items():  # only one column at a time consists of Python's objects
+        values = list(map(read, records))
+        if name in settings:
+            values = _in_one_type(values)
+        columns[name] = pd.Series(values)
+    return pd.DataFrame(columns)
+
+
+def _setting(key: str, record: RunRecord) -> Any:
+    if record.drawn and key in record.drawn:
+        return record.drawn[key]
+    return record.point.get(key, ABSENT)
+
+
+def _metric(name: str, record: RunRecord) -> float | None:
+    return record.metrics.get(name, ABSENT)
+
+
+def _in_one_type(values: list[Any]) -> list[Any]:
+    """Return the values of a setting, as text if Parquet has no one type for them."""
+    given = [None if value is ABSENT else value for value in values]
+    return values if fits_one_column(given) else list(map(as_text, given))
 
 
 def _frame_of(rows: list[dict[str, Any]], settings: Iterable[str]) -> pd.DataFrame:
@@ -132,7 +157,7 @@ def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
     first = n_values = 0
     for end, record in enumerate(records, 1):
         n_values += max(record.ledger_rows, VALUES_PER_STEP * record.horizon)
-        if n_values >= VALUES_AT_ONCE or end == len(records):
+        if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
             yield records[first:end]
             first, n_values = end, 0
 
@@ -146,17 +171,26 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     horizons = {number: record.steps for number, record in records.items()}
     if (own := OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))) is not None:
         return own[own["step"] < own["run"].map(horizons)]
-    stored = read_series(ledger, horizons)
-    runs = {run: converted_series(series, records[run].scales) for run, series in stored}
-    lengths = np.array([max(map(len, own.values()), default=0) for own in runs.values()], dtype=int)
-    starts, n_rows = np.cumsum(lengths) - lengths, int(lengths.sum())
-    names = sorted({name for series in runs.values() for name in series})
-    columns = {name: np.full(n_rows, np.nan) for name in names}
-    for start, series in zip(starts, runs.values(), strict=True):
-        for name, values in series.items():
-            columns[name][start : start + len(values)] = values
+    numbers, lengths = list[int](), list[int]()
+    found: dict[str, array[float]] = {}
+    n_rows = 0
+    for run, series in read_series(ledger, horizons):
+        for name, values in converted_series(series, records[run].scales).items():
+            _filled_up(found.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
+        numbers.append(run)
+        lengths.append(max(map(len, series.values()), default=0))
+        n_rows += lengths[-1]
+    columns = {name: np.frombuffer(_filled_up(found[name], n_rows)) for name in sorted(found)}
+    sizes = np.array(lengths, dtype=int)
     place = {
-        "run": np.repeat(np.array(list(runs), dtype=int), lengths),
-        "step": np.arange(n_rows) - np.repeat(starts, lengths),
+        "run": np.repeat(np.array(numbers, dtype=int), sizes),
+        "step": np.arange(n_rows) - np.repeat(np.cumsum(sizes) - sizes, sizes),
     }
     return pd.DataFrame({**place, **under_own_names(columns, COLUMNS)})
+
+
+def _filled_up(column: array[float], n_rows: int) -> array[float]:
+    """Return a column, with NaN in the rows that it has lacked."""
+    if len(column) < n_rows:
+        column.extend(array("d", [np.nan]) * (n_rows - len(column)))
+    return column

@@ -13,11 +13,11 @@ from quorumlab.sim_core.analysis.events import are_events, scale_of, share_inter
 from quorumlab.sim_core.analysis.measurements import (
     per_measurement,
 )
+from quorumlab.sim_core.analysis.metric_columns import RunMetrics
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.runs.run_row import State
 
 CONFIDENCE = 0.95
@@ -58,7 +58,8 @@ def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -
     >>> found.n, found.mean, round(found.ci_low, 3)
     (3, 2.0, -0.484)
     """
-    finite = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
+    every = np.array(values, dtype=np.float64)
+    finite = every[np.isfinite(every)]
     if finite.size == 0:
         return Interval(0, None, None, None, None)
     scale = scale_of(finite)
@@ -159,9 +160,9 @@ def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
 
 def finished_metrics(
     records: Sequence[RunRecord], labels: Sequence[str]
-) -> dict[str, list[Metrics]]:
+) -> dict[str, list[RunMetrics]]:
     """Return the metrics of each point's finished runs."""
-    finished: dict[str, list[Metrics]] = {label: [] for label in labels}
+    finished: dict[str, list[RunMetrics]] = {label: [] for label in labels}
     for record in records:
         if record.state == State.FINISHED:
             finished[record.label].append(record.metrics)

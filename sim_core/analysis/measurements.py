@@ -13,6 +13,7 @@ from itertools import pairwise
 from statistics import fmean
 
 from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.metrics.expressions import parse_threshold
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
@@ -55,12 +56,19 @@ def shared_measurements(
     if not is_measured(records, metric):
         return {}
     names = [PEAK] if PEAK in resources_behind(records, metric) else ["wall_seconds", "cpu_seconds"]
-    points: dict[str, dict[Hashable, list[RunRecord]]] = {}
+    points: dict[str, list[RunRecord]] = {}
     for run in records:
         if _has_value(run, metric):
-            reading = tuple(map(run.metrics.get, names))
-            points.setdefault(run.label, {}).setdefault(reading, []).append(run)
-    return {x: [*own.values()] for x, own in points.items() if max(map(len, own.values())) > 1}
+            points.setdefault(run.label, []).append(run)
+    shared = {}
+    for label, runs in points.items():
+        readings = list(zip(*([run.metrics.get(n) for run in runs] for n in names), strict=True))
+        if len(set(readings)) < len(runs):
+            groups: dict[Hashable, list[RunRecord]] = {}
+            for reading, run in zip(readings, runs, strict=True):
+                groups.setdefault(reading, []).append(run)
+            shared[label] = list(groups.values())
+    return shared
 
 
 def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRecord]:
@@ -72,19 +80,21 @@ def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRe
     if not (shared := shared_measurements(records, metric)):
         return records
     kept = [r for r in records if r.label not in shared or not _has_value(r, metric)]
+    seeds = {label: -number for number, label in enumerate(shared, 1)}
+    columns = MetricColumns()
+
+    def unpaired(run: RunRecord, place: int, metrics: RunMetrics) -> RunRecord:
+        seed = seeds[run.label]
+        return replace(run, seed=seed, replicate=place, seed_is_given=False, metrics=metrics)
+
+    kept = [unpaired(r, n, r.metrics) if r.label in shared else r for n, r in enumerate(kept)]
     for groups in shared.values():
         values = [_mean(runs, metric) for runs in groups]
         overall = fmean(values, [len(runs) for runs in groups])
         shift = 0.0 if are_events(values) else overall - fmean(values)
-        pairs = zip(groups, values, strict=True)
-        kept += [replace(runs[0], metrics={metric: value + shift}) for runs, value in pairs]
-    seeds = {label: -number for number, label in enumerate(shared, 1)}
-    return [
-        replace(r, seed=seeds[r.label], replicate=n, seed_is_given=False)
-        if r.label in shared
-        else r
-        for n, r in enumerate(kept)
-    ]
+        for runs, value in zip(groups, values, strict=True):
+            kept.append(unpaired(runs[0], len(kept), columns.add({metric: value + shift})))
+    return kept
 
 
 def _has_value(run: RunRecord, metric: str) -> bool:

@@ -35,11 +35,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain, compress
 from typing import Any
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values, are_events
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.series_outcomes import Proposal, Proposer
 from quorumlab.sim_core.metrics.expressions import (
@@ -83,10 +85,11 @@ def with_outcomes(
         return list(runs)
     proposals = {metric: chooser.proposal(metric) for metric in metrics}
     names = [each.name for own in proposals.values() for each in (*own.first, *own.further)]
+    values = [run.metrics for run in runs]
     if wanted := [name for name in names if name not in known]:
-        pairs = zip(runs, evaluate(wanted), strict=True)
-        runs = [replace(run, metrics={**run.metrics, **values}) for run, values in pairs]
-    table = _Table([run for run in runs if run.state == State.FINISHED])
+        columns, pairs = MetricColumns(), zip(values, evaluate(wanted), strict=True)
+        values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
+    table = _Table(finished, list(compress(values, (r.state == State.FINISHED for r in runs))))
     if LENGTH not in known and LENGTH in proposals and len({*table.values(LENGTH)}) == 1:
         del proposals[LENGTH]  # a series has ended early, but its run has not
     outcomes = chooser.ordered(proposals, table)
@@ -97,7 +100,8 @@ def with_outcomes(
     chosen["notes"] = tuple(chooser.notes(outcomes))
     own = {key: replace(each, **chosen) for key, each in own.items()}
     return [
-        replace(run, metrics=table.with_events(run), meanings=own[id(run.meanings)]) for run in runs
+        replace(run, metrics=table.with_events(run, found), meanings=own[id(run.meanings)])
+        for run, found in zip(runs, values, strict=True)
     ]
 
 
@@ -121,30 +125,37 @@ def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[O
 class _Table:
     """The values of the finished runs."""
 
-    def __init__(self, runs: Sequence[RunRecord]) -> None:
-        self.runs, self.names = runs, dict.fromkeys(metric_names(runs))
+    def __init__(self, runs: Sequence[RunRecord], metrics: Sequence[RunMetrics]) -> None:
+        self.runs, self.metrics = runs, metrics
+        self.names = dict.fromkeys(chain.from_iterable(metrics))
         self._events: dict[str, Threshold] = {}
+        self._values: dict[str, Values] = {}
+        self._columns = MetricColumns()
 
     def values(self, name: str) -> Values:
         """Return a value for each run, with NaN for a missing one."""
-        if event := self._events.get(name):
-            found = [event.evaluate(run.metrics.get(event.metric)) for run in self.runs]
-            return np.array(found, dtype=np.float64)
-        return np.array([run.metrics.get(name) for run in self.runs], dtype=np.float64)
+        if name not in self._values:
+            if event := self._events.get(name):
+                found = [event.evaluate(own.get(event.metric)) for own in self.metrics]
+            else:
+                found = [own.get(name) for own in self.metrics]
+            self._values[name] = np.array(found, dtype=np.float64)
+        return self._values[name]
 
     def add_event(self, name: str) -> str:
         """Add a metric that follows from another, such as `length<100`, and return its name."""
         event = parse_threshold(name)
         assert event is not None
         self._events[name], self.names[name] = event, None
+        self._values.pop(name, None)
         return name
 
-    def with_events(self, run: RunRecord) -> dict[str, float | None]:
+    def with_events(self, run: RunRecord, metrics: RunMetrics) -> RunMetrics:
         """Return the metrics of a run, with those of `add_event`."""
         if run.state != State.FINISHED or not self._events:
-            return run.metrics
-        events = self._events.items()
-        return run.metrics | {name: e.evaluate(run.metrics.get(e.metric)) for name, e in events}
+            return metrics
+        events = {name: e.evaluate(metrics.get(e.metric)) for name, e in self._events.items()}
+        return self._columns.add({**metrics, **events})
 
 
 class _Chooser:
@@ -198,7 +209,8 @@ class _Chooser:
         """Yield the share of runs that end early, if some do and others reach the limit."""
         lengths = table.values(LENGTH)
         limit, is_table = np.nanmax(lengths), self.series.is_table
-        is_ours = all(run.metrics.get(LENGTH) == run.details.get(LENGTH) for run in table.runs)
+        pairs = zip(table.runs, table.metrics, strict=True)
+        is_ours = all(own.get(LENGTH) == run.details.get(LENGTH) for run, own in pairs)
         has_limit = (lengths == limit).sum() > 1 if is_table else self.series.horizons == {limit}
         if (is_ours or is_table) and has_limit and (lengths < limit).any():
             words = f"the share of runs that end before step {limit:,.12g}"
@@ -236,7 +248,9 @@ class _Chooser:
         if not self.is_open(outcome.metric) or are_events(values):  # events often agree by chance
             return False
         first: dict[str, float] = {}
-        firsts = [first.setdefault(r.label, v) for r, v in zip(table.runs, values, strict=True)]
+        firsts = [
+            first.setdefault(r.label, v) for r, v in zip(table.runs, values.tolist(), strict=True)
+        ]
         return _are_equal(values, np.array(firsts))
 
     def _is_useful(self, outcome: Outcome, table: _Table) -> bool:

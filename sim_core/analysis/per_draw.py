@@ -6,6 +6,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns
 from quorumlab.sim_core.analysis.records import Caveats, RunRecord
 from quorumlab.sim_core.runs.run_row import State
 
@@ -26,12 +27,13 @@ def per_draw(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
     for record in records:
         number = record.replicate if record.draw is None else record.draw
         draws.setdefault((record.label, number), []).append(record)
-    return [replace(_merged(runs), replicate=number) for (_, number), runs in draws.items()]
+    columns = MetricColumns()
+    return [_merged(runs, number, columns) for (_, number), runs in draws.items()]
 
 
-def _merged(runs: Sequence[RunRecord]) -> RunRecord:
+def _merged(runs: Sequence[RunRecord], number: int, columns: MetricColumns) -> RunRecord:
     if unfinished := [run for run in runs if run.state != State.FINISHED]:
-        return unfinished[0]
+        return replace(unfinished[0], replicate=number)
     means: dict[str, float | None] = {}
     for name in runs[0].metrics:
         values = [value for run in runs if (value := run.metrics.get(name)) is not None]
@@ -44,4 +46,5 @@ def _merged(runs: Sequence[RunRecord]) -> RunRecord:
         tuple(each for run in runs for each in run.caveats.of_settings),
         tuple(each for run in runs for each in run.caveats.of_analysis),
     )
-    return replace(runs[0], metrics=means, details=details, caveats=caveats)
+    metrics = columns.add(means)
+    return replace(runs[0], replicate=number, metrics=metrics, details=details, caveats=caveats)

@@ -6,12 +6,14 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.courses import Course, course_of
 from quorumlab.sim_core.analysis.events import Values
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
@@ -34,7 +36,8 @@ from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
-RUNS_AT_ONCE = 50
+FEWEST_RUNS, MOST_RUNS, VALUES_OF_RUNS = 50, 1_000, 50_000
+"""Series are read for as many runs at once as have so many values, within these bounds."""
 FEWEST_COURSES, MOST_COURSES, VALUES_OF_COURSES = 24, 120, 100_000
 """Courses are read for a sample of the runs: as many as have so many values, within these bounds."""
 MAX_WITH_COURSES = 60
@@ -45,8 +48,10 @@ def series_of(
     ledger: Ledger, records: Sequence[RunRecord], names: Collection[str] | None = None
 ) -> Iterator[tuple[RunRecord, Series]]:
     """Yield each run of one experiment with its series. `names` are those that are needed."""
-    for first in range(0, len(records), RUNS_AT_ONCE):
-        part = records[first : first + RUNS_AT_ONCE]
+    n_values = max((max(r.ledger_rows, r.horizon) for r in records), default=0)
+    n_runs = min(MOST_RUNS, max(FEWEST_RUNS, VALUES_OF_RUNS // max(n_values, 1)))
+    for first in range(0, len(records), n_runs):
+        part = records[first : first + n_runs]
         horizons = {record.number: record.steps for record in part}
         table = OwnEntries.of(stored_model(part[0].config["model"])).step_metrics(
             ledger, list(horizons)
@@ -97,8 +102,9 @@ def with_expressions(
     A metric that the model reports wins over an expression with the same text. Names that are
     neither are left to `expect_named`. Caveats are added to the `warnings` of the runs.
     """
-    reported = metric_names(records)
-    wanted = [name for name in directed(names) if name not in reported]
+    wanted = list(directed(names))
+    reported = metric_names(records) if wanted else []
+    wanted = [name for name in wanted if name not in reported]
     if not wanted:
         return list(records)
     if thresholds := {text: each for text in wanted if (each := parse_threshold(text))}:
@@ -119,24 +125,27 @@ def with_expressions(
     needs_length = LENGTH in wanted or any(each.window for each in expressions.values())
     needs_all = needs_length and not all(map(_knows_length, ended))
     needed = None if needs_all else {each.series for each in expressions.values()}
-    values: dict[int, Metrics] = {}
-    caveats: dict[int, list[Doubt]] = {}
     read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
+    columns = MetricColumns()
+    values: dict[int, RunMetrics] = {}
+    caveats: dict[int, list[Doubt]] = {}
     for record, series in read:
-        values[record.number], caveats[record.number] = _evaluate(expressions, record, series)
+        own, doubts = _evaluate(expressions, record, series)
         if LENGTH in wanted:
-            values[record.number][LENGTH] = float(length_of(record, series))
+            own[LENGTH] = float(length_of(record, series))
+        values[record.number] = columns.add(own)
+        if doubts:
+            caveats[record.number] = doubts
     counts = Counter(caveat for own in caveats.values() for caveat in own)
     counted = {
         c: replace(c, message=f"{c.message} in {n:,} of {len(ended):,} runs")
         for c, n in counts.items()
     }
-    return [
-        replace(record, metrics=record.metrics | values.get(record.number, {})).with_warnings(
-            [counted[c] for c in caveats.get(record.number, ())]
-        )
-        for record in records
-    ]
+    runs = with_metrics(records, lambda record: values.get(record.number, {}))
+    for place, run in enumerate(runs):
+        if run.number in caveats:
+            runs[place] = run.with_warnings([counted[c] for c in caveats[run.number]])
+    return runs
 
 
 def _with_thresholds(
@@ -144,16 +153,19 @@ def _with_thresholds(
 ) -> list[RunRecord]:
     known = metric_names(records)
     thresholds = {text: each for text, each in thresholds.items() if each.metric in known}
-    return [
-        replace(
-            r,
-            metrics=r.metrics
-            | {t: x.evaluate(r.metrics.get(x.metric)) for t, x in thresholds.items()},
-        )
-        if r.metrics
-        else r
-        for r in records
-    ]
+
+    def events(run: RunRecord) -> Metrics:
+        if not run.metrics:
+            return {}
+        return {text: x.evaluate(run.metrics.get(x.metric)) for text, x in thresholds.items()}
+
+    return with_metrics(records, events)
+
+
+@lru_cache(maxsize=1_024)
+def _caveat(code: str, text: str, what: str) -> Doubt:
+    """Return a warning about an expression. All runs that it holds for share it."""
+    return Doubt(code, f"{text} {what}", (text,))
 
 
 def _evaluate(
@@ -176,13 +188,13 @@ def _evaluate(
         found[text] = expression.evaluate(values, horizon=horizon)
         if found[text] is None:
             reason = "meets the condition" if expression.condition else "has a value for it"
-            caveats.append(Doubt("undefined", f"{text} is undefined: no step {reason}", (text,)))
+            caveats.append(_caveat("undefined", text, f"is undefined: no step {reason}"))
         elif expression.carries_forward(len(values), horizon):
-            message = f"{text} carries the final state forward after an early stop"
-            caveats.append(Doubt("carried-forward", message, (text,)))
+            what = "carries the final state forward after an early stop"
+            caveats.append(_caveat("carried-forward", text, what))
         elif np.count_nonzero(~np.isnan(values)) == 1:
-            message = f"{text} comes from a single value, not from a series,"
-            caveats.append(Doubt("single-value", message, (text,)))
+            what = "comes from a single value, not from a series,"
+            caveats.append(_caveat("single-value", text, what))
     return found, caveats
 
 
@@ -266,8 +278,9 @@ def expect_named(
     Raises:
         UserError: one is neither a metric nor an expression over a series.
     """
-    known = metric_names(records)
-    for name in directed(names):
+    names = directed(names)
+    known = metric_names(records) if names else []
+    for name in names:
         if of_tables := _of_tables(ledger, records, name):
             from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.outcomes import with_outcomes
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_interface.simulation import Metrics
 
 OF_AGENTS = ".std"
 
@@ -21,14 +21,15 @@ def with_stored_outcomes(ledger: Ledger, runs: Sequence[RunRecord]) -> list[RunR
         runs = with_courses(ledger, runs)
     problems: list[str] = []
 
-    def evaluate(names: Sequence[str]) -> list[Metrics]:
+    def evaluate(names: Sequence[str]) -> list[RunMetrics]:
         of_agents = [name for name in names if name.endswith(OF_AGENTS)]
         found = with_expressions(ledger, runs, [name for name in names if name not in of_agents])
         try:
             found = _with_spreads(ledger, found, of_agents)
         except UserError as error:  # a lost table must not cost the whole answer
             problems.append(f"The spread among agents is left out: {error}")
-        return [{name: run.metrics[name] for name in names if name in run.metrics} for run in found]
+        columns = MetricColumns()
+        return [columns.add({n: r.metrics[n] for n in names if n in r.metrics}) for r in found]
 
     chosen = with_outcomes(runs, evaluate)
     if not problems:
@@ -47,7 +48,10 @@ def _with_spreads(
     lacking = {name for name in names if all(run.metrics.get(name) is None for run in found)}
     if not lacking:
         return found
+    columns = MetricColumns()
     return [
-        replace(run, metrics={k: v for k, v in run.metrics.items() if k not in lacking})
+        replace(
+            run, metrics=columns.add({k: v for k, v in run.metrics.items() if k not in lacking})
+        )
         for run in found
     ]

@@ -7,12 +7,14 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.designs import shared_seed_doubt
 from quorumlab.sim_core.analysis.measurements import resources_behind
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
+from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
@@ -32,6 +34,10 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
     from quorumlab.sim_core.ledger.tables import Experiment
 
+ROWS_AT_ONCE = 1_000
+INFINITIES = frozenset({math.inf, -math.inf})
+NO_COURSES: Mapping[str, Course] = {}
+
 
 @dataclass(frozen=True)
 class Execution:
@@ -49,6 +55,9 @@ class Execution:
         if shared:
             return replace(self, steps_shared=self.steps_shared + steps, is_over=is_over)
         return replace(self, steps_executed=self.steps_executed + steps, is_over=is_over)
+
+
+REUSED = Execution()
 
 
 def run_records(
@@ -75,12 +84,11 @@ def run_records(
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
     experiment = ledger.experiment(name)
-    rows = ledger.runs_of(name, replicates=replicates) if rows is None else rows
+    rows = ledger.runs_of(name, replicates=replicates) if rows is None else list(rows)
     if experiment is None or not rows:
         return []
     comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))
-    weights, model = comparison.cost, Provenance.of(stored_model(experiment.config["model"]))
-    settings = named_metrics(experiment.config)
+    weights, settings = comparison.cost, named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")
     has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
     named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
@@ -89,59 +97,14 @@ def run_records(
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
     meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
-    counts = ledger.row_counts({row.id: row.timed_steps for row in rows})
-    records, known, reused = [], executions or {}, Execution()
-    seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
-    configs: dict[int, dict[str, Any]] = {}
-    seeded = SingleSeed.of(stored_model(experiment.config["model"]))
-    points = {
-        n: experiment.config | each.get("settings", {}) for n, each in enumerate(experiment.points)
-    }
-    has_given_seeds = bool(experiment.config.get("experiment", {}).get("seeds"))
-    for row in rows:
-        if (drawn := row.config.get(DRAWN)) and row.point not in configs:
-            configs[row.point] = {key: part for key, part in row.config.items() if key != DRAWN}
-        executed, scales = known.get(row.run_key, reused), units.scales(row)
-        point = points.get(row.point, experiment.config)
-        records.append(
-            RunRecord(
-                run_id=row.run_key,
-                number=row.id,
-                point_index=row.point,
-                label=labels[row.point],
-                point=dict(values[row.point]),
-                state=str(row.state),
-                steps=row.steps_done,
-                steps_executed=executed.steps_executed,
-                steps_shared=executed.steps_shared,
-                resumed_from_step=executed.resumed_from_step,
-                ledger_head=row.ledger_head,
-                ledger_rows=counts[row.id],
-                metrics=_metrics(row, scales, has_cost=bool(weights)),
-                claimed_at=row.claimed_at or 0.0,
-                replicate=row.replicate,
-                seed=row.seed,
-                horizon=row.horizon,
-                wall_seconds=row.wall_seconds,
-                config=configs.get(row.point, row.config),
-                mlflow_run_id=row.mlflow_run_id,
-                published=row.published,
-                error=row.error,
-                details=model.details_for(point, row.details),
-                meanings=meanings,
-                further_steps=row.timed_steps - row.steps_done,
-                scales=scales,
-                draw=row.replicate // seeds if drawn else None,
-                drawn=drawn,
-                attempt=row.attempt,
-                timed_by=(row.first_timed_by, row.timed_by),
-                model_seed=seeded.received_seed(point, row.seed, row.replicate),
-                seed_is_given=has_given_seeds,
-                is_deterministic=comparison.deterministic,
-            )
-        )
-    doubts = [*units.doubts(), *_doubts_about(experiment, rows, records)]
-    records = [record.with_warnings(doubts) for record in records]
+    doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
+    maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
+    records: list[RunRecord] = []
+    rows.reverse()
+    while rows:  # each part of the rows makes room for the next records
+        part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
+        counts = ledger.row_counts({row.id: row.timed_steps for row in part})
+        records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
     on_cost = [n for n in named if weights and (t := parse_threshold(n)) and t.metric == COST]
     records = with_expressions(
         ledger, records, [n for n in (*named, *parts) if n not in (COST, *on_cost)]
@@ -149,19 +112,117 @@ def run_records(
     if with_series:
         records = with_courses(ledger, records)
     if weights:
-        records = with_expressions(ledger, [_with_cost(r, weights) for r in records], on_cost)
+        _add_costs(records, weights)
+        records = with_expressions(ledger, records, on_cost)
     return _with_infinities(records)
+
+
+class _RecordMaker:
+    """Makes the records of an experiment, so that they share all that they have in common."""
+
+    def __init__(
+        self,
+        experiment: Experiment,
+        labels: Sequence[str],
+        values: Sequence[Mapping[str, Any]],
+        executions: Mapping[str, Execution],
+        units: Units,
+        meanings: Meanings,
+        comparison: ComparisonConfig,
+    ) -> None:
+        self._experiment, self._labels, self._values = experiment, labels, values
+        self._executions, self._units, self._meanings = executions, units, meanings
+        self._is_deterministic = comparison.deterministic
+        config, model = experiment.config, stored_model(experiment.config["model"])
+        self._provenance, self._seeded = Provenance.of(model), SingleSeed.of(model)
+        self._seeds_per_draw = config.get("uncertainty", {}).get("seeds", 1)
+        self._has_given_seeds = bool(config.get("experiment", {}).get("seeds"))
+        self._columns = MetricColumns()
+        self._points: dict[int, _OfPoint] = {}
+        self._scales: dict[tuple[Any, ...], Scales] = {}
+        self._timers: dict[tuple[float | None, ...], tuple[float | None, ...]] = {}
+
+    def _of_point(self, row: RunRow) -> _OfPoint:
+        if row.point not in self._points:
+            self._points[row.point] = _OfPoint(
+                dict(self._values[row.point]),
+                _settings_of(self._experiment, row.point),
+                {key: part for key, part in row.config.items() if key != DRAWN},
+            )
+        return self._points[row.point]
+
+    def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
+        """Return the record of a run that has so many rows in the ledger."""
+        executed, point = self._executions.get(row.run_key, REUSED), self._of_point(row)
+        drawn, scales = row.config.get(DRAWN), self._units.scales(row)
+        timed_by = row.first_timed_by, row.timed_by
+        return RunRecord(
+            run_id=row.run_key,
+            number=row.id,
+            point_index=row.point,
+            label=self._labels[row.point],
+            point=point.values,
+            state=row.state.value if isinstance(row.state, State) else row.state,
+            steps=row.steps_done,
+            steps_executed=executed.steps_executed,
+            steps_shared=executed.steps_shared,
+            resumed_from_step=executed.resumed_from_step,
+            ledger_head=row.ledger_head,
+            ledger_rows=ledger_rows,
+            metrics=self._columns.add(_metrics(row, scales, has_cost=self._meanings.has_cost)),
+            claimed_at=row.claimed_at or 0.0,
+            replicate=row.replicate,
+            seed=row.seed,
+            horizon=row.horizon,
+            wall_seconds=row.wall_seconds,
+            config=point.without_draw if drawn else row.config,
+            mlflow_run_id=row.mlflow_run_id,
+            published=row.published,
+            error=row.error,
+            details=self._provenance.details_for(point.settings, row.details),
+            meanings=self._meanings,
+            further_steps=row.timed_steps - row.steps_done,
+            scales=self._scales.setdefault(tuple(scales.items()), scales),
+            courses=NO_COURSES,
+            draw=row.replicate // self._seeds_per_draw if drawn else None,
+            drawn=drawn,
+            attempt=row.attempt,
+            timed_by=self._timers.setdefault(timed_by, timed_by),
+            model_seed=self._seeded.received_seed(point.settings, row.seed, row.replicate),
+            seed_is_given=self._has_given_seeds,
+            is_deterministic=self._is_deterministic,
+        )
+
+
+class _OfPoint(NamedTuple):
+    """What the runs of a point share."""
+
+    values: dict[str, Any]
+    settings: dict[str, Any]
+    """All of the experiment's, as they hold at this point."""
+    without_draw: dict[str, Any]
+    """The configuration of its runs."""
+
+
+def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:
+    if point >= len(experiment.points):
+        return experiment.config
+    own: dict[str, Any] = experiment.points[point].get("settings", {})
+    return experiment.config | own
 
 
 def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
     """Return the units in which experiments are compared. Those of the first one are preferred."""
-    first, rows = ledger.experiment(names[0]), [r for name in names for r in ledger.runs_of(name)]
+    # Imported here, because it needs `quorumlab[all]`.
+    from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
+
+    first, rows = ledger.experiment(names[0]), list[RunRow]()
+    if any(has_run(ledger, name, may_have_detail(UNITS)) for name in names):
+        rows = [row for name in names for row in ledger.runs_of(name)]
     return common_units(rows, _declared(first, rows[0]) if first and rows else {})
 
 
-def _doubts_about(
-    experiment: Experiment, rows: Sequence[RunRow], records: Sequence[RunRecord]
-) -> Iterator[Doubt]:
+def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
     """Yield the warnings about a whole experiment, and those that its uncertain inputs came with."""
     name, config = experiment.name, experiment.config
     n_open = sum(row.state not in ENDED for row in rows)
@@ -171,14 +232,17 @@ def _doubts_about(
     model = Provenance.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
     shared = shared_seed_doubt(config)
-    if shared and not any(record.details.get("uses_no_randomness") for record in records):
+    details = (model.details_for(_settings_of(experiment, r.point), r.details) for r in rows)
+    if shared and not any(each.get("uses_no_randomness") for each in details):
         yield shared
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
 
 
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
     """Return runs with a warning for each infinite metric, which no mean includes."""
-    infinite = [[m for m, value in r.metrics.items() if math.isinf(value or 0)] for r in records]
+    counts = Counter(chain.from_iterable(map(_infinite_metrics, records)))
+    if not counts:
+        return list(records)
     n_runs = sum(bool(record.metrics) for record in records)
     warnings = {
         metric: Doubt(
@@ -186,10 +250,13 @@ def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
             f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out",
             (metric,),
         )
-        for metric, n in Counter(chain(*infinite)).items()
+        for metric, n in counts.items()
     }
-    pairs = zip(records, infinite, strict=True)
-    return [record.with_warnings([warnings[m] for m in metrics]) for record, metrics in pairs]
+    return [r.with_warnings([warnings[m] for m in _infinite_metrics(r)]) for r in records]
+
+
+def _infinite_metrics(record: RunRecord) -> list[str]:
+    return [name for name, value in as_dict(record.metrics).items() if value in INFINITIES]
 
 
 def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
@@ -199,26 +266,29 @@ def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
     return from_json(experiment.metrics)
 
 
-def _with_cost(record: RunRecord, weights: Mapping[str, float]) -> RunRecord:
-    """Return a run with the weighted sum of its metrics, which is undefined if a part is."""
-    if not record.metrics:
-        return record
-    cost = measured = 0.0
-    for name, price in weights.items():
-        value = record.metrics.get(PREFIX + COST if name == COST else name)
-        if price:
-            cost += price * (math.nan if value is None else value)
-        if value and name != COST and resources_behind([record], name):
-            measured += price * value
-    metrics = record.metrics | {COST: None if math.isnan(cost) else cost}
-    return replace(record, metrics=metrics, cost_of_resources=measured)
+def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
+    """Replace runs by those with the weighted sum of their metrics, which is undefined if a part is."""
+    columns = MetricColumns()
+    resources = {name for name in weights if name != COST and resources_behind(records[:1], name)}
+    for place, record in enumerate(records):
+        if not record.metrics:
+            continue
+        cost = measured = 0.0
+        for name, price in weights.items():
+            value = record.metrics.get(PREFIX + COST if name == COST else name)
+            if price:
+                cost += price * (math.nan if value is None else value)
+            if value and name in resources:
+                measured += price * value
+        metrics = columns.add({**record.metrics, COST: None if math.isnan(cost) else cost})
+        records[place] = replace(record, metrics=metrics, cost_of_resources=measured)
 
 
 def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
     """Return a run's metrics, or an empty dict if it has not finished."""
     if not row.has_result:
         return {}
-    seconds, own = row.wall_seconds, dict(row.metrics)
+    seconds, own = row.wall_seconds, row.metrics
     for name, factor in scales.items():
         if (value := own.get(name)) is not None:
             own[name] = None if factor is None else converted(value, factor)

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord, with_metrics
 from quorumlab.sim_core.analysis.run_tables import LAST, Part, RunTables, table_names
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.metrics.expressions import (
@@ -296,10 +296,7 @@ class TableMetrics:
             totals = {k: 0.0 for k, m in own.items() if m.function.function in ("count", "sum")}
             for run in table.empty:
                 values[run.number] |= totals
-        return [
-            replace(r, metrics=r.metrics | values[r.number]) if r.metrics else r
-            for r in self._records
-        ]
+        return with_metrics(self._records, lambda run: values[run.number] if run.metrics else {})
 
 
 def _column(table: RunTables, name: str) -> str:

@@ -8,7 +8,7 @@ from sqlalchemy import case, func, select
 
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, LINKS, OWN_COLUMNS
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import CHECKPOINTS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS, EXPERIMENT_RUNS, RUNS, SUMMARIES
 from quorumlab.sim_core.runs.run_row import State
 
 
@@ -37,3 +37,10 @@ def run_counts(ledger: Ledger, name: str) -> RunCounts:
             counts.select_from(LINKED_RUNS).where(LINKS.experiment == name)
         ).one()
     return RunCounts(*(int(value or 0) for value in row))
+
+
+def model_versions(ledger: Ledger, name: str) -> list[str]:
+    """Return the versions of the model that the runs of an experiment have, in order."""
+    versions = select(RUNS.c.model_version).join(EXPERIMENT_RUNS, LINKS.run == RUNS.c.id)
+    with ledger.reading() as connection:
+        return sorted(connection.scalars(versions.where(LINKS.experiment == name).distinct()))

@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.early_ends import Courses, early_ends
-from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, Sample, as_values, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, Sample, sample
 from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, scale_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
@@ -72,7 +72,7 @@ class Column:
     @cached_property
     def values(self) -> dict[str, Values]:
         """Of each point, with NaN for a run without a value."""
-        return {label: as_values(own.values()) for label, own in self.points.items()}
+        return {label: own.array for label, own in self.points.items()}
 
     @cached_property
     def finite(self) -> dict[str, Values]:
@@ -169,7 +169,7 @@ class Column:
         if not self.last_collected or not all(label in self.finite for label in labels):
             return ()
         late = np.array([self.finite[label].mean() for label in labels])
-        own = np.array([np.nanmean(as_values(self.last_collected[x].values())) for x in labels])
+        own = np.array([np.nanmean(self.last_collected[x].array) for x in labels])
         matters = (abs(late - own) > READINGS_APART * np.maximum(abs(late), abs(own))).any()
         if not matters and (late[0] - late[-1]) * (own[0] - own[-1]) < 0:
             pair = labels[0], labels[-1]

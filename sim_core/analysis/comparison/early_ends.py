@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from quorumlab.sim_core.analysis.comparison.cautions import Evidence
 from quorumlab.sim_core.analysis.comparison.claims import Caution
-from quorumlab.sim_core.analysis.comparison.pairing import Key
+from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues
 from quorumlab.sim_core.analysis.courses import Course
 
 Courses = Mapping[str, Mapping[Key, Course]]
@@ -27,11 +27,11 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     if not all(ends.values()) or min(every) == max(every) or every.count(max(every)) < 2:
         return None
     step, full = min(every), max(every)
-    lengths = Evidence.of(ends, last.labels, LENGTH_LEVEL, is_binary=False).found
+    lengths = Evidence.of(_as_points(ends), last.labels, LENGTH_LEVEL, is_binary=False).found
     if not lengths.difference or (lengths.p or 0.0) >= LENGTH_LEVEL:
         return None
     values = {x: {key: course.at(step) for key, course in own.items()} for x, own in runs.items()}
-    found = Evidence.of(values, last.labels, last.alpha, is_binary=False).found
+    found = Evidence.of(_as_points(values), last.labels, last.alpha, is_binary=False).found
     agrees = (found.difference or 0.0) * (last.found.difference or 0.0) > 0
     if agrees and (found.p or 0.0) < last.alpha:
         return None
@@ -45,3 +45,7 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
         f"If they are complete, pass --metric {own}",
         (label,),
     )
+
+
+def _as_points(values: Mapping[str, Mapping[Key, float]]) -> dict[str, RunValues]:
+    return {label: RunValues.of(own) for label, own in values.items()}

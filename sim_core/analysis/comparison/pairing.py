@@ -2,22 +2,91 @@
 
 from __future__ import annotations
 
-import math
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
+from quorumlab.sim_core.analysis.metric_columns import RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.model_interface.simulation import Metrics
 
 MIN_FOR_CORRELATION = 3
 LOST = ("failed", "quarantined")
 Key = tuple[int, int]
 """What determines the random numbers of a run, see `RunRecord.pairing`."""
-RunValues = Mapping[Key, float | None]
-"""A metric in the runs of a point that have ended: NaN if undefined, None if the run is lost."""
+Flags = NDArray[np.bool_]
+Pairs = NDArray[np.intp]
+"""`[2, n]`: the places of the runs that a point and its baseline have in common."""
+
+
+class RunValues(Mapping[Key, float | None]):
+    """A metric in the runs of a point that have ended: NaN if undefined, None if the run is lost.
+
+    The values are an array. `places` says where each run's is, in the order of the keys. All metrics
+    share it, and so do all points with the same seeds.
+    """
+
+    __slots__ = ("array", "is_lost", "places")
+
+    def __init__(self, places: Mapping[Key, int], array: Values, is_lost: Flags) -> None:
+        """`array` has NaN for a lost run, too."""
+        self.places, self.array, self.is_lost = places, array, is_lost
+
+    @classmethod
+    def of(cls, values: Mapping[Key, float]) -> RunValues:
+        """Return the values of runs of which none is lost."""
+        places = {key: place for place, key in enumerate(sorted(values))}
+        return cls(places, as_values(map(values.get, places)), np.zeros(len(places), dtype=bool))
+
+    def __getitem__(self, key: Key) -> float | None:
+        place = self.places[key]
+        return None if self.is_lost.item(place) else self.array.item(place)
+
+    def __contains__(self, key: object) -> bool:
+        return key in self.places
+
+    def __iter__(self) -> Iterator[Key]:
+        return iter(self.places)
+
+    def __len__(self) -> int:
+        return len(self.places)
+
+    @property
+    def n_lost(self) -> int:
+        """The number of runs that have failed or are quarantined."""
+        return int(self.is_lost.sum())
+
+
+class EndedRuns:
+    """The runs of some points that have ended, each point's in the order of their keys."""
+
+    def __init__(self, records: Iterable[RunRecord], labels: Sequence[str]) -> None:
+        """Runs of other points are left out."""
+        by_label: dict[str, list[RunRecord]] = {label: [] for label in labels}
+        for record in records:
+            if record.label in by_label and (record.state == "finished" or record.state in LOST):
+                by_label[record.label].append(record)
+        known: dict[tuple[Key, ...], dict[Key, int]] = {}
+        self._points: dict[str, tuple[Mapping[Key, int], list[RunMetrics], Flags]] = {}
+        for label, ended in by_label.items():
+            by_key = {run.pairing: run for run in ended}
+            keys = tuple(sorted(by_key))
+            if keys not in known:
+                known[keys] = {key: place for place, key in enumerate(keys)}
+            runs = [by_key[key] for key in keys]
+            is_lost = np.array([run.state in LOST for run in runs], dtype=bool)
+            self._points[label] = known[keys], [run.metrics for run in runs], is_lost
+
+    def values(self, metric: str) -> dict[str, RunValues]:
+        """Return a metric at each point."""
+        found = {}
+        for label, (places, runs, is_lost) in self._points.items():
+            array = as_values(run.get(metric) for run in runs)
+            array[is_lost] = np.nan
+            found[label] = RunValues(places, array, is_lost)
+        return found
 
 
 @dataclass(frozen=True)
@@ -48,28 +117,11 @@ class LeftOut:
         return f"{self.point}: {self.n} {'run' if self.n == 1 else 'runs'} {self.reason}"
 
 
-def finished_runs(records: Iterable[RunRecord]) -> dict[str, dict[Key, Metrics]]:
-    """Return the metrics of finished runs, by label of their point, seed and replicate."""
-    found: dict[str, dict[Key, Metrics]] = {}
-    for record in records:
-        if record.state == "finished":
-            runs = found.setdefault(record.label, {})
-            runs[record.pairing] = record.metrics
-    return found
-
-
 def values_by_point(
     records: Iterable[RunRecord], labels: Sequence[str], metric: str
 ) -> dict[str, RunValues]:
     """Return the outcomes of each point."""
-    found: dict[str, dict[Key, float | None]] = {label: {} for label in labels}
-    for record in records:
-        own, key = found.get(record.label, {}), record.pairing
-        if record.state == "finished":
-            own[key] = math.nan if (value := record.metrics.get(metric)) is None else value
-        elif record.state in LOST:
-            own[key] = None
-    return {label: dict(sorted(own.items())) for label, own in found.items()}
+    return EndedRuns(records, labels).values(metric)
 
 
 def sample(runs: RunValues, baseline: RunValues) -> Sample:
@@ -79,18 +131,18 @@ def sample(runs: RunValues, baseline: RunValues) -> Sample:
     replicate are independent; so points without common replicates are two samples. So are points
     whose other runs tell more than their pairs, if those are most of the runs or contradict the pairs.
     """
-    common = [key for key in runs if key in baseline]
-    pairs = _sample(runs, baseline, common)
-    if not common or len(pairs.values) in (0, max(len(runs), len(baseline))):
+    common = _common(runs, baseline)
+    pairs, n_common = _sample(runs, baseline, common), common.shape[1]
+    if not n_common or len(pairs.values) in (0, max(len(runs), len(baseline))):
         return pairs
-    every = _sample(runs, baseline, [])
+    every = _sample(runs, baseline, common[:, :0])
     most = max(len(every.values), len(every.baseline))
     if most == len(pairs.values):
         return pairs
     means = mean_of(every.values), mean_of(every.baseline)
     agree = (means[0] > means[1]) == (mean_of(pairs.values) > mean_of(pairs.baseline))
-    has_unpaired = len(common) < max(len(runs), len(baseline))
-    if has_unpaired and (2 * len(common) < most or not agree) and _tells_more(every, pairs):
+    has_unpaired = n_common < max(len(runs), len(baseline))
+    if has_unpaired and (2 * n_common < most or not agree) and _tells_more(every, pairs):
         return every
     return replace(pairs, stored_means=means)
 
@@ -113,17 +165,26 @@ def mean_of(values: Values) -> float:
     return float((values / scale).mean()) * scale
 
 
-def _sample(runs: RunValues, baseline: RunValues, common: Sequence[Key]) -> Sample:
-    own, other = (as_values(side[key] for key in common or side) for side in (runs, baseline))
+def _common(runs: RunValues, baseline: RunValues) -> Pairs:
+    if runs.places is baseline.places:
+        return np.tile(np.arange(len(runs)), (2, 1))
+    pairs = [(at, baseline.places[key]) for key, at in runs.places.items() if key in baseline]
+    return np.array(pairs, dtype=np.intp).reshape(-1, 2).T
+
+
+def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Sample:
+    own, other, is_paired = runs.array, baseline.array, bool(common.size)
+    if is_paired and not common.shape[1] == len(own) == len(other):
+        own, other = own[common[0]], other[common[1]]
     has_own, has_other = np.isfinite(own), np.isfinite(other)
-    if common:
+    if is_paired:
         has_own = has_other = has_own & has_other
-        n_finished = sum(runs[key] is not None and baseline[key] is not None for key in common)
-        n_undefined = n_finished - has_own.sum()
+        is_lost = runs.is_lost[common[0]] | baseline.is_lost[common[1]]
+        n_undefined = (~is_lost).sum() - has_own.sum()
     else:
-        n_finished = sum(value is not None for side in (runs, baseline) for value in side.values())
+        n_finished = len(runs) - runs.n_lost + len(baseline) - baseline.n_lost
         n_undefined = n_finished - has_own.sum() - has_other.sum()
-    return Sample(own[has_own], other[has_other], bool(common), int(n_undefined), own, other)
+    return Sample(own[has_own], other[has_other], is_paired, int(n_undefined), own, other)
 
 
 def as_values(outcomes: Iterable[float | None]) -> Values:
@@ -140,7 +201,10 @@ def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]
     gaps = [
         LeftOut(label, len(runs), _reason(state, runs)) for (label, state), runs in found.items()
     ]
-    finished = finished_runs(r for r in records if r.label == baseline or r.label in paired)
+    finished: dict[str, list[RunRecord]] = {}
+    for record in records:
+        if record.state == "finished" and (record.label == baseline or record.label in paired):
+            finished.setdefault(record.label, []).append(record)
     return gaps + _without_partner(finished, baseline)
 
 
@@ -150,12 +214,13 @@ def _reason(state: str, runs: Sequence[RunRecord]) -> str:
     return f"{word}: {error}" if error else word
 
 
-def _without_partner(finished: Mapping[str, Mapping[Key, Metrics]], baseline: str) -> list[LeftOut]:
+def _without_partner(finished: Mapping[str, Sequence[RunRecord]], baseline: str) -> list[LeftOut]:
     """Return the finished runs whose partner has no result."""
-    base = finished.get(baseline, {})
+    base = {run.pairing for run in finished.get(baseline, ())}
     found = []
-    for label, runs in finished.items():
-        common = len(runs.keys() & base.keys())
+    for label, own in finished.items():
+        runs = {run.pairing for run in own}
+        common = len(runs & base)
         if label == baseline or not common:
             continue
         reason = "without a partner, only from the comparison with {}"

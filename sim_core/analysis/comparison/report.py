@@ -31,9 +31,9 @@ from quorumlab.sim_core.analysis.comparison.factors import (
 from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question, Report
 from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
+    EndedRuns,
     Key,
     RunValues,
-    as_values,
     left_out,
     values_by_point,
 )
@@ -66,7 +66,7 @@ from quorumlab.sim_core.analysis.measurements import (
 )
 from quorumlab.sim_core.analysis.outcomes import suggestions
 from quorumlab.sim_core.analysis.per_draw import per_draw
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, percentile_of
 from quorumlab.sim_core.compat.labels import current_label
@@ -255,8 +255,7 @@ def _percentiles(
     for column in (column for column in columns if not column.is_binary):
         units = per_measurement(list(first.values()), column.metric)
         for label, own in values_by_point(units, list(column.points), column.metric).items():
-            values = as_values(own.values())
-            values = values[~np.isnan(values)]  # an infinite value has a rank
+            values = own.array[~np.isnan(own.array)]  # an infinite value has a rank
             for level in question.percentiles if len(values) else ():
                 found = percentile_of(values, level, question.alpha)
                 yield Percentile(label, column.metric, level, len(values), *found)
@@ -282,6 +281,8 @@ def _metrics(records: Sequence[RunRecord], question: Question) -> tuple[list[str
 def _columns(
     records: Sequence[RunRecord], labels: Sequence[str], question: Question, metrics: Sequence[str]
 ) -> Iterator[Column]:
+    if not metrics:
+        return
     meanings, differ = meanings_of(records), replicates_differ(records)
     asked, raced = (
         directed(question.metrics),
@@ -300,18 +301,21 @@ def _columns(
         for place, each in enumerate(meanings.outcomes)
         if not each.is_minor
     }
+    ended = EndedRuns(records, labels)
+    with_courses = [r for r in records if r.courses and r.state == "finished"]
     for metric in metrics:
         meaning = meanings.of(metric)
         better = asked.get(metric) or raced.get(metric) or priced.get(metric)
         meaning = meaning._replace(better=better or meaning.better)
         units, measured = per_measurement(records, metric), is_measured(records, metric)
         shared = shared_measurements(records, metric)
-        points = values_by_point(units, labels, metric)
-        differs = len({value for own in points.values() for value in own.values()}) > 1
-        is_binary = is_binary_metric(units, metric) and not (differs and are_identical)
+        points = (
+            ended.values(metric) if units is records else values_by_point(units, labels, metric)
+        )
+        is_binary = is_binary_metric(units, metric) and not (are_identical and _differ(points))
         courses: dict[str, dict[Key, Course]] = {}
-        for r in records:
-            if metric in r.courses and r.state == "finished":
+        for r in with_courses:
+            if metric in r.courses:
                 courses.setdefault(r.label, {})[r.pairing] = r.courses[metric]
         yield Column(
             metric,
@@ -335,12 +339,18 @@ def _columns(
         )
 
 
+def _differ(points: Mapping[str, RunValues]) -> bool:
+    """Return whether the runs have more than one outcome. Being lost and being undefined are two."""
+    values = np.concatenate([own.array[~own.is_lost] for own in points.values()])
+    return len(np.unique(values)) + any(own.n_lost for own in points.values()) > 1
+
+
 def _last_collected(
     records: Sequence[RunRecord], labels: Sequence[str], metric: str
 ) -> Mapping[str, RunValues]:
     if not any(metric in r.details.get(LAST_COLLECTED, ()) for r in records):
         return {}
-    earlier = [replace(r, metrics=r.metrics | r.details.get(LAST_COLLECTED, {})) for r in records]
+    earlier = with_metrics(records, lambda run: run.details.get(LAST_COLLECTED, {}))
     return values_by_point(earlier, labels, metric)
 
 

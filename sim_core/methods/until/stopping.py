@@ -15,11 +15,11 @@ from dataclasses import dataclass
 
 from quorumlab.sim_core.analysis.events import ROUNDING, are_many
 from quorumlab.sim_core.analysis.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.analysis.metric_columns import RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.selection import Race, Selection, race_of, select_best
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.metrics.meanings import Direction, directed
-from quorumlab.sim_core.model_interface.simulation import Metrics
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
     return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
 
 
-def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
+def stop_of(finished: Sequence[RunMetrics], until: UntilConfig) -> Stop:
     """Evaluate the stopping rule on the metrics of a point's replicates."""
     intervals = {
         name: interval([metrics.get(name) for metrics in finished])
@@ -74,7 +74,7 @@ def counts_so_far(
     """
     if (race := race_of(until, batch)) is not None:
         return _selection(records, n_points, race).counts
-    known: list[dict[int, Metrics]] = [{} for _ in range(n_points)]
+    known: list[dict[int, RunMetrics]] = [{} for _ in range(n_points)]
     for record in records:
         if record.state == "finished":
             known[record.point_index][record.replicate] = record.metrics
@@ -94,7 +94,7 @@ def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selec
     return select_best(scores, race)
 
 
-def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: int) -> int:
+def _count_so_far(summaries: Mapping[int, RunMetrics], until: UntilConfig, batch: int) -> int:
     n = until.minimum or batch
     while n < until.maximum and all(replicate in summaries for replicate in range(n)):
         if stop_of([summaries[replicate] for replicate in range(n)], until).reached:

@@ -99,6 +99,8 @@ class ExternalProvenance(Provenance):
 
         Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out.
         """
+        if "uses_no_randomness" not in details and "is_cut_off" not in details:
+            return details  # many runs may share them
         found = {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
         binding = settings.get("binding") or {}
         is_default = "steps" in binding.get("guessed", ())

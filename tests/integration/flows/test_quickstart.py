@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.analysis.comparison.differences import difference_of, holm
-from quorumlab.sim_core.analysis.comparison.pairing import Key, finished_runs, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, sample
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
@@ -67,7 +67,8 @@ def test_points_share_their_traffic(findings: Any) -> None:
 @pytest.mark.parametrize("label", ["fifty-vote", "five-vote"])
 def test_equal_halves_of_a_point_differ_in_at_most_5_percent(findings: Any, label: str) -> None:
     """An A/A test: all 126 ways to divide ten replicates."""
-    runs = dict(sorted(finished_runs(findings.records)[label].items())[:10])
+    own = [run for run in findings.records if run.label == label]
+    runs = {run.pairing: run.metrics for run in own[:10]}
     first, *others = runs
     halves = [{first, *some} for some in combinations(others, 4)]
     alarms = sum(any(p is not None and p < 0.05 for p in p_values(runs, half)) for half in halves)
@@ -80,7 +81,9 @@ def p_values(runs: Mapping[Key, Metrics], half: set[Key]) -> list[float | None]:
     one = {key: metrics for key, metrics in runs.items() if key in half}
     other = {key: metrics for key, metrics in runs.items() if key not in half}
     parts = [
-        sample(*({key: run[metric] for key, run in side.items()} for side in (one, other)))
+        sample(
+            *(RunValues.of({k: run[metric] for k, run in side.items()}) for side in (one, other))
+        )
         for metric, meaning in METRICS.items()
         if meaning.is_main
     ]

@@ -158,10 +158,7 @@ class Response:
     def n_undefined(self) -> dict[str, int]:
         """By point, the finished runs without a finite value."""
         finite, points = self.column.finite, self.column.points.items()
-        return {
-            x: sum(v is not None for v in own.values()) - len(finite.get(x, ()))
-            for x, own in points
-        }
+        return {x: len(own) - own.n_lost - len(finite.get(x, ())) for x, own in points}
 
     @property
     def has_sentence(self) -> bool:

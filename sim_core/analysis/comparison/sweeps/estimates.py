@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import compress
 from typing import Any
 
 import numpy as np
@@ -100,8 +101,7 @@ def means_of(column: Column, labels: Sequence[str], scale: float) -> Estimates:
     rows = [
         seeds.setdefault(key, len(seeds))
         for label in labels
-        for key, value in column.points[label].items()
-        if value is not None and math.isfinite(value)
+        for key in compress(column.points[label], np.isfinite(column.values[label]).tolist())
     ]
     _, first, points = np.unique(labels, return_index=True, return_inverse=True)
     cells = np.arange(len(labels))

@@ -227,7 +227,7 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     """Say which runs and points are missing."""
     layout, column = sweep.layout, sweep.lead.column
     n_runs = sum(map(len, column.points.values()))
-    lost = {label: [*own.values()].count(None) for label, own in column.points.items()}
+    lost = {label: own.n_lost for label, own in column.points.items()}
     if n_lost := sum(lost.values()):
         where = _where(layout, [bool(lost[label]) for label in layout.labels])
         yield f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
