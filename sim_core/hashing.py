@@ -6,14 +6,17 @@ import ast
 import hashlib
 import json
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
 from importlib.metadata import Distribution, PackageNotFoundError, version
+from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO
 
 PARSE_ATTEMPTS = 100
 CHUNK_BYTES = 2**18
+ITEMS_AT_ONCE = 1_000
 
 
 canonical_json = json.JSONEncoder(sort_keys=True, separators=(",", ":")).encode
@@ -26,6 +29,37 @@ def content_hash(value: Any) -> str:
     True
     """
     return hashlib.sha256(canonical_json(value).encode()).hexdigest()
+
+
+def content_hash_in_parts(value: list[Any]) -> str:
+    """Return the `content_hash` of nested lists, in which an iterator stands for a very long one.
+
+    >>> content_hash_in_parts([[iter(range(2_500))], "a"]) == content_hash([[[*range(2_500)]], "a"])
+    True
+    """
+    digest = hashlib.sha256()
+    for piece in _pieces(value):
+        digest.update(piece.encode())
+    return digest.hexdigest()
+
+
+def _pieces(value: Any) -> Iterator[str]:
+    """Yield canonical JSON in pieces."""
+    if isinstance(value, list):
+        yield "["
+        for place, item in enumerate(value):
+            yield "," if place else ""
+            yield from _pieces(item)
+        yield "]"
+    elif isinstance(value, Iterator):
+        yield "["
+        separator = ""
+        while part := list(islice(value, ITEMS_AT_ONCE)):
+            yield separator + canonical_json(part)[1:-1]
+            separator = ","
+        yield "]"
+    else:
+        yield canonical_json(value)
 
 
 def sha256_of_streams(*streams: BinaryIO, n_bytes: int | None = None) -> str:

@@ -16,8 +16,9 @@ from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.mlflow.client import SQLITE, patiently
-from quorumlab.tasks.mlflow.content import MAX_POINTS, describe_experiment
+from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES, describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
+from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
@@ -28,7 +29,8 @@ def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> N
     """Let the publisher write the points to MLflow while this process writes the files."""
     if _is_due(outcome):
         steps_of = partial(_steps_in, session.workspace.folder)
-        publisher.begin_publication(job_of(session, outcome, steps_of))
+        job = job_of(session, outcome, steps_of)
+        publisher.begin_publication(Parcel(job, outcome.results.records))
 
 
 def publish(
@@ -110,6 +112,12 @@ def _by_label(session: Session, outcome: Outcome, published: Published) -> dict[
     if len(published.points) == MAX_POINTS < len(labels):
         session.listener.note(
             f"MLflow gets the first {MAX_POINTS:,} of {len(labels):,} points. All are in summary.json"
+        )
+    n_runs = len(outcome.results.records)
+    if session.config.tracking.replicates and published.points and n_runs > MAX_REPLICATES:
+        session.listener.note(
+            f"MLflow gets at most {MAX_REPLICATES:,} of the {n_runs:,} replicates as runs of their "
+            "own. All are in runs.parquet"
         )
     if published.problems:
         session.warn(published.problems[0])

@@ -32,11 +32,11 @@ def read_results(
     method = method_of(session.config)
     results = collect_results(ledger, session.name, executions, with_series=method.is_sample)
     states = [record.state for record in results.records]
-    finished = {r.run_id for r in results.records if r.state == State.FINISHED}
+    finished = [r.run_id for r in results.records if r.state == State.FINISHED]
     counts = {
         "planned": len(states),
         "finished": len(finished),
-        "reused": len(finished - executions.keys()),
+        "reused": sum(key not in executions for key in finished),
         "failed": states.count(State.FAILED),
         "quarantined": states.count(State.QUARANTINED),
     }

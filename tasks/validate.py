@@ -17,7 +17,7 @@ from quorumlab.sim_core.runs.run_row import DESCRIBED, State
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites
-from quorumlab.tasks.validation.ledger_rules import VALIDATOR, with_suites, with_suites_in
+from quorumlab.tasks.validation.ledger_rules import VALIDATOR, Checked, with_suites, with_suites_in
 from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
@@ -92,9 +92,9 @@ def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
 def _with_suites(
     session: Session, finished: Sequence[Run], report: ValidationReport
 ) -> ValidationReport:
-    if not VALIDATOR.n_started:
+    if not finished or not VALIDATOR.n_started:
         return with_suites(session.ledger, finished, report)
-    return VALIDATOR.call(with_suites_in, session.workspace.folder, finished, report)
+    return VALIDATOR.call(with_suites_in, session.workspace.folder, Checked.of(finished), report)
 
 
 def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
@@ -109,7 +109,5 @@ def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
 
     failed = find_failures(ledger, rows, show_progress)
     broken = {failure.run_id for failure in failed}
-    ledger.set_validated(
-        [(r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken]
-    )
+    ledger.set_validated((r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken)
     return failed

@@ -8,18 +8,22 @@ summary with all its files, or no summary, and never the tables of two results s
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
+from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.frames import StepsOf, steps_in_parts
+from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
+from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.folders.workspace import write_whole, writing_whole
+from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.records.stored import descriptions
@@ -27,7 +31,7 @@ from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.json_files import read_json, write_json
+from quorumlab.tasks.report.json_files import reading_json, write_json
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_paper
 from quorumlab.tasks.report.pictures import DRAWERS, write_pictures
@@ -59,6 +63,7 @@ HIDDEN = {
 PAGE, RECORD, SUMMARY = "report.html", "made.json", "summary.json"
 RUNS, STEPS = "runs.parquet", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
+_SHOWN_OF = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
 
 
@@ -76,22 +81,10 @@ def write_results(
     ):
         fault_point("write.begin")
         config, points = session.config.model_dump(mode="json"), outcome.results.point_descriptions
-        runs = [  # the ledger head covers the steps
-            [
-                r.run_id,
-                r.state,
-                r.horizon,
-                r.ledger_head,
-                r.ledger_rows,
-                r.metrics,
-                r.error,
-                r.attempt,
-            ]
-            for r in outcome.results.records
-        ]
+        runs = map(_made_of, outcome.results.records)
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
-        made = GeneratedFiles(session.folder, content_hash([origin, words]))
+        made = GeneratedFiles(session.folder, content_hash_in_parts([origin, words]))
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)
@@ -104,6 +97,12 @@ def write_results(
             made = replace(made, new=tuple(make_files(session, outcome)))
         write_summary(session, outcome)
         return made
+
+
+def _made_of(run: RunRecord) -> list[Any]:
+    """Return what the files show of a run. The ledger head covers the steps."""
+    rows = run.ledger_head, run.ledger_rows
+    return [run.run_id, run.state, run.horizon, *rows, as_dict(run.metrics), run.error, run.attempt]
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
@@ -119,11 +118,19 @@ def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
 def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
     """Return whether the files in a folder were made from other results, as far as they tell."""
     try:
-        runs = json.loads((folder / SUMMARY).read_bytes())["runs"]
-        before = {(run["state"], run["ledger_head"]) for run in runs}
+        with reading_json(folder / SUMMARY, "runs") as summary:
+            before = _heads((run["state"], run["ledger_head"]) for run in summary["runs"])
     except (FileNotFoundError, ValueError, KeyError):
         return False
-    return before != {(run.state, run.ledger_head) for run in outcome.results.records}
+    return before != _heads((run.state, run.ledger_head) for run in outcome.results.records)
+
+
+def _heads(runs: Iterable[tuple[str, str | None]]) -> dict[str, set[str | None]]:
+    """Return the ledger heads of runs by their state."""
+    found = defaultdict[str, set[str | None]](set)
+    for state, head in runs:
+        found[state].add(head)
+    return found
 
 
 def _withdraw_earlier_result(session: Session) -> None:
@@ -197,8 +204,9 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
     runs, steps = session.folder / RUNS, session.folder / STEPS
-    write_whole(runs, outcome.results.runs.to_parquet(index=False))
     records, tables = outcome.results.records, []
+    with writing_whole(runs) as file:
+        runs_frame(records).to_parquet(file, index=False)
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
     if any(descriptions(record.details) for record in records):
         from quorumlab.tasks.report.data_sets import write_data_sets
@@ -251,7 +259,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "operations": {name: asdict(found) for name, found in operations.items()},
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
-        "runs": [{name: getattr(record, name) for name in SHOWN} for record in results.records],
+        "runs": map(_entry_of, results.records),
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
@@ -267,17 +275,28 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     write_json(session.folder / SUMMARY, summary)
 
 
+def _entry_of(run: RunRecord) -> dict[str, Any]:
+    entry = dict(zip(SHOWN, _SHOWN_OF(run), strict=True))
+    entry["metrics"] = as_dict(run.metrics)
+    return entry
+
+
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     """Add the MLflow run ID of each point to summary.json."""
-    path = folder / SUMMARY
-    try:
-        summary = read_json(path)
-    except FileNotFoundError:  # another command is writing a newer result, and will publish that
-        return
-    for entry in (*summary["points"], *summary["runs"]):
+
+    def with_id(entry: dict[str, Any]) -> dict[str, Any]:
         entry["mlflow_run_id"] = runs.get(entry["label"])
-    with ResultFolder(folder).recording():
-        write_json(path, summary)
+        return entry
+
+    path = folder / SUMMARY
+    with ExitStack() as stack:
+        try:
+            summary = stack.enter_context(reading_json(path, "runs"))
+        except FileNotFoundError:  # another command is writing a newer result, and will publish it
+            return
+        entries = {key: map(with_id, summary[key]) for key in ("runs", "points")}
+        with ResultFolder(folder).recording():
+            write_json(path, summary | entries)
 
 
 @dataclass(frozen=True)

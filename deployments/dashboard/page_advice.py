@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -17,6 +16,7 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 from quorumlab.tasks.monitoring.utilisation import LITTLE
+from quorumlab.tasks.report.json_files import reading_json
 
 MAX_EXPERIMENTS = 50
 Advice = tuple[str, str, str]
@@ -86,10 +86,12 @@ def experiment_advice(place: Workspace, name: str, state: str) -> Iterator[Advic
 
 
 def read_summary(place: Workspace, name: str) -> dict[str, Any]:
-    """Return summary.json of an experiment; empty if it has none."""
+    """Return summary.json of an experiment without its runs; empty if it has none."""
     path = place.experiment(name) / "summary.json"
-    found: dict[str, Any] = json.loads(path.read_bytes()) if path.is_file() else {}
-    return found
+    if not path.is_file():
+        return {}
+    with reading_json(path, "runs") as summary:
+        return {key: part for key, part in summary.items() if key != "runs"}
 
 
 def operations(summary: dict[str, Any]) -> pd.DataFrame:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache
-from itertools import compress
+from functools import cache, partial
+from itertools import compress, islice
 from typing import Any
 
 from sqlalchemy import (
@@ -47,6 +47,8 @@ from quorumlab.sim_core.runs.run_row import WITH_RESULT, RunRow, State
 
 KEYS_AT_ONCE = 1_000
 """Values in one IN (...)."""
+MARKS_AT_ONCE = 10_000
+"""Runs that one transaction marks as valid. Other commands wait for it."""
 LINKS = EXPERIMENT_RUNS.c
 _IS_DAMAGED = (LINKS.run_state == State.FINISHED) & (RUNS.c.state == State.QUARANTINED)
 _IS_LOST = LINKS.run_state.in_(WITH_RESULT) & SUMMARIES.c.run.is_(None)
@@ -217,8 +219,9 @@ class ExperimentTables(Database):
     def set_validated(self, fingerprints: Iterable[tuple[int, int, str]]) -> None:
         """Mark runs, by number and horizon, as valid, with the fingerprint of what was checked."""
         statement = "UPDATE summary SET validated = ? WHERE run = ? AND horizon = ?"
-        if rows := [(found, run, horizon) for run, horizon, found in fingerprints]:
-            self.write(lambda connection: execute_many(connection, statement, rows))
+        rows = ((found, run, horizon) for run, horizon, found in fingerprints)
+        while part := list(islice(rows, MARKS_AT_ONCE)):
+            self.write(partial(execute_many, statement=statement, rows=part))
 
     def quarantine(self, name: str, reasons: Mapping[int, str]) -> None:
         """Quarantine results in one experiment, by attempt with the reason; release its others."""

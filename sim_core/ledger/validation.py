@@ -104,14 +104,9 @@ def changed_runs(ledger: Ledger, runs: Sequence[Run]) -> dict[int, str]:
 
     A run is unchanged if its fingerprint equals the stored one and its hash chain verifies.
     """
-    fingerprints = {run.id: _fingerprint(run) for run in runs}
-    unchanged = [run for run in runs if run.validated == fingerprints[run.id]]
-    broken = verify_runs(ledger, unchanged)
-    return {
-        run.id: fingerprints[run.id]
-        for run in runs
-        if run.validated != fingerprints[run.id] or run.id in broken
-    }
+    changed = {run.id: found for run in runs if (found := _fingerprint(run)) != run.validated}
+    broken = verify_runs(ledger, (run for run in runs if run.id not in changed))
+    return changed | {run.id: _fingerprint(run) for run in runs if run.id in broken}
 
 
 def _fingerprint(run: Run) -> str:

@@ -7,12 +7,12 @@ import math
 import re
 import statistics
 import time
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
+from itertools import islice
 from pathlib import Path
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 from urllib.parse import quote
 
 from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
@@ -20,7 +20,7 @@ from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.folders.workspace import Workspace
-from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
@@ -42,10 +42,16 @@ from quorumlab.tasks.mlflow.names import OWN, RESULT, STARTED, first_result, set
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
+if TYPE_CHECKING:
+    import pandas as pd
+
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
+MAX_REPLICATES = 100_000
+"""Replicates with a run of their own, if `tracking.replicates` asks for those."""
+LINES_AT_ONCE = 2_000
 WHOLE = "experiment"
 """The subject of the experiment's own run."""
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
@@ -92,9 +98,9 @@ class Content:
     @cached_property
     def digest(self) -> str:
         """Hash by which a published run is found again."""
-        heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
+        heads = ([r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records)
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
-        return content_hash([heads, for_json(shown)])
+        return content_hash_in_parts([heads, for_json(shown)])
 
     @property
     def is_finished(self) -> bool:
@@ -178,7 +184,8 @@ def contents_of(
         )
         for number, (index, records) in enumerate(shown)
     ]
-    runs = [(point, record) for point in points if replicates for record in point.records]
+    every = ((point, record) for point in points if replicates for record in point.records)
+    runs = list(islice(every, MAX_REPLICATES))
     of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     tags = _common(point.tags for point in points)
@@ -342,17 +349,20 @@ class _Tables:
     records: Sequence[RunRecord]
 
     @cached_property
-    def _lines(self) -> dict[str, list[str]]:
-        table = runs_frame(self.records)
-        columns = {str(name): table[name].tolist() for name in table}
-        head, *lines = csv_lines(columns)
-        by_label: dict[str, list[str]] = defaultdict(lambda: [head])
-        for label, line in zip(columns["label"], lines, strict=True):
-            by_label[label].append(line)
-        return by_label
+    def _table(self) -> pd.DataFrame:
+        return runs_frame(self.records)
+
+    @cached_property
+    def _rows(self) -> Mapping[Any, Any]:
+        return self._table.groupby("label", sort=False).indices
 
     def texts(self, label: str) -> dict[str, str]:
-        return {"replicates.csv": "".join(self._lines[label])}
+        rows, parts = self._rows[label], list[str]()
+        for first in range(0, len(rows), LINES_AT_ONCE):
+            part = self._table.take(rows[first : first + LINES_AT_ONCE])
+            head, *lines = csv_lines({str(name): part[name].tolist() for name in part})
+            parts.append("".join(lines if parts else [head, *lines]))
+        return {"replicates.csv": "".join(parts)}
 
 
 @dataclass(frozen=True)

@@ -122,11 +122,12 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     if outcome.effort.executor:
         count += f". Simulated by {outcome.effort.executor}"
     parts = [f"# {name}", f"{count}.", found]
-    if problems := _problems(outcome.results.records):
-        text = "\n".join(["# Runs without a result", *problems[:MAX_PROBLEMS]])
+    if lost := [record for record in outcome.results.records if record.state != "finished"]:
+        problems = _problems(lost[:MAX_PROBLEMS])
+        text = "\n".join(["# Runs without a result", *problems])
         keep_for_programs("problems", text, "Runs that did not finish")
         parts += ["## Runs without a result", "\n".join(problems[:MAX_SENTENCES])]
-        parts += _left_out(len(problems) - MAX_SENTENCES)
+        parts += _left_out(len(lost) - MAX_SENTENCES)
     more = [f"- [{title}]({address})" for title, address in (links or {}).items()]
     more.append(f"- `experiments/{name}/report.html` in the workspace")
     parts.append("\n".join(more))
@@ -159,7 +160,6 @@ def _problems(records: Sequence[RunRecord]) -> list[str]:
     return [
         f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in records
-        if r.state != "finished"
     ]
 
 

@@ -1,12 +1,26 @@
-"""Write JSON files that have a part for every run."""
+"""Write and read JSON files that have a part for every run.
+
+With a million runs, such a file has over a gigabyte. So a long list in the outermost object is written
+from an iterator, and can be read as one:
+
+    write_json(path, {"runs": map(entry_of, records), "answer": "..."})
+    with reading_json(path, "runs") as summary:
+        n_failed = sum(run["state"] == "failed" for run in summary["runs"])
+
+The reader finds the list and its items by their indentation, since no text in JSON has a line break.
+A file that is laid out otherwise is read at once.
+"""
 
 from __future__ import annotations
 
 import codecs
 import json
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 import msgspec
 
@@ -18,6 +32,8 @@ NULL_PARAMETER = re.compile(rb'"parameters\.(?:[^"\\]|\\.)*":null')
 """It may have been infinite. Few documents have one, so the others need no second look."""
 ESCAPE = "quorumlab.json"
 """Name of the handler that spells out what ASCII lacks."""
+ITEMS_AT_ONCE, BYTES_AT_ONCE = 500, 2**18
+END_OF_LIST, END_OF_ITEM = b"\n  ]", b"\n    },"
 
 
 def _escaped(error: UnicodeError) -> tuple[str, int]:
@@ -30,7 +46,60 @@ codecs.register_error(ESCAPE, _escaped)
 
 def read_json(path: Path) -> Any:
     """Return the content of a file that `write_json` wrote."""
-    text = path.read_bytes()
+    return _decoded(path.read_bytes())
+
+
+@contextmanager
+def reading_json(path: Path, key: str) -> Iterator[Any]:
+    """Yield the content of a file. During the block, its list of objects under `key` is read as needed.
+
+    Raises:
+        ValueError: it is no JSON. The iterator may raise this too.
+    """
+    with path.open("rb") as file:
+        opening = f'\n  "{key}": [\n'.encode()
+        if (found := _find(file, opening, 0)) is None:
+            file.seek(0)
+            text = file.read()
+            file.close()
+            yield _decoded(text)
+            return
+        start = found + len(opening)
+        if (end := _find(file, END_OF_LIST, start)) is None:
+            raise ValueError(f"the list {key} in {path} has no end")
+        file.seek(0)
+        before = file.read(start)
+        file.seek(end)
+        yield _decoded(before + file.read()) | {key: _items(file, start, end)}
+
+
+def _find(file: BinaryIO, text: bytes, start: int) -> int | None:
+    """Return the first place of a text in a file, from a place on."""
+    while True:
+        file.seek(start)
+        block = file.read(BYTES_AT_ONCE + len(text))
+        if (place := block.find(text)) >= 0:
+            return start + place
+        if len(block) < BYTES_AT_ONCE + len(text):
+            return None
+        start += BYTES_AT_ONCE
+
+
+def _items(file: BinaryIO, start: int, end: int) -> Iterator[Any]:
+    """Yield the objects of the list between two places of a file.
+
+    The file is closed after the last, since Windows could not replace it otherwise.
+    """
+    while start < end:
+        last = _find(file, END_OF_ITEM, start + BYTES_AT_ONCE)
+        stop = end if last is None else min(end, last + len(END_OF_ITEM))
+        file.seek(start)
+        yield from _decoded(b"[" + file.read(stop - start).removesuffix(b",") + b"]")
+        start = stop
+    file.close()
+
+
+def _decoded(text: bytes) -> Any:
     try:
         return msgspec.json.decode(text)
     except msgspec.DecodeError:  # only Python's decoder takes invalid Unicode
@@ -38,21 +107,46 @@ def read_json(path: Path) -> Any:
 
 
 def write_json(path: Path, content: object) -> None:
-    """Write a JSON file atomically, in ASCII.
+    """Write a JSON file atomically, in ASCII. In the outermost object, an iterator stands for a list.
 
     A result that JSON has no number for is null. An infinite parameter is 1e999, since it can also be None.
     """
+    with writing_whole(path) as file:
+        if isinstance(content, dict) and any(isinstance(v, Iterator) for v in content.values()):
+            file.writelines(_members(content))
+        else:
+            file.write(_encoded(content))
+        file.write(b"\n")
+
+
+def _members(content: dict[str, Any]) -> Iterator[bytes]:
+    """Yield the text of an object in pieces. Each is cut from that of an object with one member."""
+    for place, (key, value) in enumerate(content.items()):
+        yield b"," if place else b"{"
+        is_long = isinstance(value, Iterator)
+        first = list(islice(value, ITEMS_AT_ONCE)) if is_long else value
+        text = _encoded({key: first}).removeprefix(b"{").removesuffix(b"\n}")
+        if not is_long or not first:
+            yield text
+            continue
+        yield text.removesuffix(END_OF_LIST)
+        while part := list(islice(value, ITEMS_AT_ONCE)):
+            text = _encoded({"": part}).removeprefix(b'{\n  "": [')
+            yield b"," + text.removesuffix(END_OF_LIST + b"\n}")
+        yield END_OF_LIST
+    yield b"\n}"
+
+
+def _encoded(content: object) -> bytes:
     try:  # ten times as fast as Python's encoder
         text = msgspec.json.encode(content, enc_hook=_as_float)
         if NULL_PARAMETER.search(text):
             text = msgspec.json.encode(_keeping_parameters(content), enc_hook=_as_float)
         if not text.isascii():
             text = text.decode().encode("ascii", ESCAPE)
-        text = msgspec.json.format(text, indent=2)
+        return msgspec.json.format(text, indent=2)
     except UnicodeEncodeError:  # a file name, for instance, need not be valid Unicode
-        text = json.dumps(for_json(content), indent=2, allow_nan=False).encode()
-    with writing_whole(path) as file:
-        file.writelines([text, b"\n"])
+        return json.dumps(for_json(content), indent=2, allow_nan=False).encode()
 
 
 def _keeping_parameters(value: object) -> object:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import URL
 
@@ -19,10 +19,11 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.coverage import by_model
 from quorumlab.sim_core.ledger.engine import reading_url
 from quorumlab.sim_core.ledger.expectations import LedgerRules, Run, rules_of
+from quorumlab.sim_core.ledger.selection import batch_queries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
-from quorumlab.sim_core.ledger.verify import in_batches
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.tasks.helpers import Helpers
 from quorumlab.tasks.validation.library import (
     batches_of_frames,
@@ -39,6 +40,21 @@ VALIDATOR = Helpers(import_library)
 """A command starts it early, so that the library's import delays neither the runs nor the answer."""
 
 
+class Checked(NamedTuple):
+    """All that the library needs to know of runs. Unlike them, it is quick to send to the `VALIDATOR`."""
+
+    n: int
+    model: str
+    batches: Sequence[str]
+    """Subqueries that select them in the ledger."""
+
+    @classmethod
+    def of(cls, runs: Sequence[Run]) -> Checked:
+        """Describe at least one run."""
+        model, own = next(iter(by_model(runs).items()))  # only a damaged run can name another
+        return cls(len(runs), own[0].config["model"], batch_queries(model, own))
+
+
 def validate_with_great_expectations(
     ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
@@ -52,10 +68,17 @@ def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -
     Raises:
         ValidationFailed: the library cannot check an expectation, or contradicts the report.
     """
-    if not runs:
-        return report
-    model, own = next(iter(by_model(runs).items()))  # only a damaged run can name another
-    rules = rules_of(model)
+    return _with_suites(ledger, Checked.of(runs), report) if runs else report
+
+
+def with_suites_in(workspace: Path, runs: Checked, report: ValidationReport) -> ValidationReport:
+    """Do what `with_suites` does, in a process that has not opened the ledger."""
+    with opened(workspace) as (_, ledger):
+        return _with_suites(ledger, runs, report)
+
+
+def _with_suites(ledger: Ledger, runs: Checked, report: ValidationReport) -> ValidationReport:
+    rules = rules_of(stored_model(runs.model))
     counted, by_table = list[Judged](), dict[str, list[Judged]]()
     with imported_quietly() as library:
         for rule in {rule.name: rule for rule in report.rules}.values():
@@ -66,9 +89,9 @@ def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -
                 by_table.setdefault(rule.table, []) if rule.name in rules.on_columns else counted
             )
             suite.append(Judged(rule, Total(_expectation(rules, rule.name)), own_failures))
-        _evaluate(ledger, batches_of_frames(library)(_violations(runs, counted)), counted)
+        _evaluate(ledger, batches_of_frames(library)(_violations(runs.n, counted)), counted)
         if by_table:
-            _check_columns(ledger, rules, own, by_table)
+            _check_columns(ledger, rules, runs.batches, by_table)
     for rule, total, failures in (
         each for suite in (counted, *by_table.values()) for each in suite
     ):
@@ -77,14 +100,6 @@ def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -
             raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
     suites = (suite_result(f"ledger-{table}", table, each) for table, each in by_table.items())
     return replace(report, suites=(suite_result("ledger", "violations by run", counted), *suites))
-
-
-def with_suites_in(
-    workspace: Path, runs: Sequence[Run], report: ValidationReport
-) -> ValidationReport:
-    """Do what `with_suites` does, in a process that has not opened the ledger."""
-    with opened(workspace) as (_, ledger):
-        return with_suites(ledger, runs, report)
 
 
 def _expectation(rules: LedgerRules, name: str) -> Any:
@@ -98,28 +113,28 @@ def _expectation(rules: LedgerRules, name: str) -> Any:
     ).to_domain_obj()
 
 
-def _violations(runs: Sequence[Run], judged: Sequence[Judged]) -> Any:
-    """Return a data frame with the number of violations by run and rule."""
+def _violations(n_runs: int, judged: Sequence[Judged]) -> Any:
+    """Return a data frame with the number of violations by run and rule. Runs with any come first."""
     import pandas as pd
 
     counts = {each.rule.name: {f.run_id: f.violations for f in each.failures} for each in judged}
-    return pd.DataFrame(
-        {name: [own.get(r.run_key, 0) for r in runs] for name, own in counts.items()}
-    )
+    broken = list(dict.fromkeys(key for own in counts.values() for key in own))
+    columns = {name: [own.get(key, 0) for key in broken] for name, own in counts.items()}
+    return pd.DataFrame(columns, dtype="int64").reindex(range(n_runs), fill_value=0)
 
 
 def _check_columns(
     ledger: Ledger,
     rules: LedgerRules,
-    runs: Sequence[Run],
+    batches: Sequence[str],
     by_table: Mapping[str, Sequence[Judged]],
 ) -> None:
     with _source(reading_url(ledger.engine)) as source:
-        for part in in_batches(runs):
+        for number, runs in enumerate(batches, 1):
             for table, judged in by_table.items():
                 if any(each.rule.status != NOT_CHECKED for each in judged):
-                    query = rules.views[table].format(batch=f"({rules.batch(part)})")
-                    asset = source.add_query_asset(f"{table} from run {part[0].id}", query)
+                    query = rules.views[table].format(batch=f"({runs})")
+                    asset = source.add_query_asset(f"{table}, part {number}", query)
                     batch = asset.add_batch_definition_whole_table("all").get_batch()
                     _evaluate(ledger, batch, judged)
 
