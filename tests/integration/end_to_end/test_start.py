@@ -98,13 +98,13 @@ def test_results_and_files_are_the_same_without_forks(forked, tmp_path):
         {str(p.relative_to(folder)) for p in folder.rglob("*") if p.stem != "resources"}
         for folder in folders
     ]
-    assert names[0] == names[1] >= {"report.html", "validation/ledger.result.json"}
+    assert names[0] == names[1] >= {"report.html", "expectations/ledger.result.json"}
     columns = ["run_id", "label", "replicate", "ledger_head", "end"]
     one, other = (pd.read_parquet(folder / "runs.parquet")[columns] for folder in folders)
     pd.testing.assert_frame_equal(one, other)
     pictures = [name for name in names[0] if re.fullmatch(r"plots/.*\.(svg|png)", name)]
     assert pictures
-    for name in (*pictures, "validation.json", "validation/ledger.suite.json"):
+    for name in (*pictures, "validation.json", "expectations/ledger.suite.json"):
         assert (folders[0] / name).read_bytes() == (folders[1] / name).read_bytes(), name
     answers = [json.loads((folder / "summary.json").read_text())["answer"] for folder in folders]
     assert answers[0] == answers[1]
