@@ -35,7 +35,7 @@ from quorumlab.flows.environment import (
 from quorumlab.flows.experiment import report_experiment, run_named
 from quorumlab.flows.failed_extension import ExtensionFailed
 from quorumlab.flows.head_start import DECISIVE, start_services
-from quorumlab.flows.lost_tables import runs_without_tables
+from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.slurm.jobs import Job
@@ -49,6 +49,7 @@ from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
@@ -123,11 +124,12 @@ def _has_all_results(named: NamedPlan) -> bool:
     if use.existing.state not in ENDED and method_of(named.config).is_adaptive:
         return False  # it may go on with a further round
     with opened(named.config.workspace) as (_, ledger):
-        rows = ledger.runs_of(plan.name)
-        finished = {row.run_key for row in rows if row.has_result}
-        finished -= {row.run_key for row in runs_without_tables(ledger, rows)}
-    has_all = all(run.spec.run_key in finished for run in plan.runs)
-    return has_all and len(finished) >= (plan.n_in_all or 0)
+        if count_runs(ledger, plan.name, HAS_RESULT) < (plan.n_in_all or len(plan.runs)):
+            return False
+        if runs_with_lost_tables(ledger, plan.name):
+            return False
+        finished = {key for keys in keys_in_parts(ledger, plan.name, HAS_RESULT) for key in keys}
+    return all(key in finished for key in plan.runs.run_keys())
 
 
 def launch_study(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Iterable
 from dataclasses import replace
 
 from quorumlab.flows.stored_plan import stored_plan, stored_spec
@@ -46,14 +45,9 @@ def restore_lost_tables(session: Session) -> None:
 
 def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
     """Return the results of an experiment that have lost a table, by point and replicate."""
-    lost = runs_without_tables(ledger, each_run(ledger, name, may_have_detail(TABLES)))
+    files, rows = RunFiles(ledger.workspace), each_run(ledger, name, may_have_detail(TABLES))
+    lost = [row for row in rows if descriptions(row.details) and _lost(files, row)]
     return sorted(lost, key=lambda row: (row.point, row.replicate))
-
-
-def runs_without_tables(ledger: Ledger, rows: Iterable[RunRow]) -> list[RunRow]:
-    """Return the results that have lost a table."""
-    with_tables = (row for row in rows if row.has_result and descriptions(row.details))
-    return [row for row in with_tables if _lost(RunFiles(ledger.workspace), row)]
 
 
 def _lost(files: RunFiles, row: RunRow) -> list[str]:

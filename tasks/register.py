@@ -11,6 +11,7 @@ from typing import Any
 
 from quorumlab.sim_core.ledger.deletion import delete_experiment
 from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, keep_earlier
+from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.metrics.meanings import as_json
@@ -86,7 +87,7 @@ def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
     ledger, detail = session.ledger, existing.config.get("ledger", {}).get("detail")
     if existing.state == State.FAILED and (earlier := earlier_experiment(ledger, plan.name)):
         is_retry = (existing.key, detail) == (plan.key, session.config.ledger.detail)
-        lacks_results = not all(row.has_result for row in ledger.runs_of(plan.name))
+        lacks_results = has_run(ledger, plan.name, LACKS_RESULT)
         if is_retry or (lacks_results and earlier.state == State.FINISHED):
             return
     if existing.state in ENDED:
@@ -124,4 +125,4 @@ def write_plan(
         updated_at=now,
     )
     Preparation.of(load_model(config.model)).prepare(plan.configs)
-    session.ledger.register(experiment, [(planned.point, planned.spec) for planned in plan.runs])
+    session.ledger.register(experiment, plan.runs)

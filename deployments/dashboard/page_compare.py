@@ -15,6 +15,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.run_queries import count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.tasks.report.page import report_data, report_page
@@ -61,7 +62,7 @@ def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
 
 
 def _expect_few_runs(ledger: Ledger, names: tuple[str, ...]) -> None:
-    n_runs = sum(len(ledger.runs_of(name)) for name in names)
+    n_runs = sum(count_runs(ledger, name) for name in names)
     if n_runs > MAX_RUNS:
         raise UserError(
             f"{n_runs:,} runs are too many for a page. Use quorumlab compare, or open report.html."

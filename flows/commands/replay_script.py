@@ -13,6 +13,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import model_of
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.detection.detect import with_binding
@@ -45,7 +46,7 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
             if is_older
             else spec_of(ledger, row.run_key, [experiment.name])
         )
-        finished = (each for each in ledger.runs_of(experiment.name) if each.has_result)
+        finished = each_run(ledger, experiment.name, HAS_RESULT)
         example = row if row.has_result else next(finished, row)
     settings, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
     if not isinstance(settings, ExternalSettings):

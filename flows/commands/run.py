@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +18,7 @@ from quorumlab.flows.environment import (
 from quorumlab.flows.experiment import expect_finished, report_experiment
 from quorumlab.flows.failed_extension import SIZES, take_back
 from quorumlab.flows.launch import launch_study
-from quorumlab.flows.lost_tables import runs_without_tables
+from quorumlab.flows.lost_tables import runs_with_lost_tables
 from quorumlab.flows.slurm.jobs import jobs_of
 from quorumlab.flows.slurm.status import show_job
 from quorumlab.flows.stored_settings import stored_config, stored_experiment
@@ -30,6 +30,7 @@ from quorumlab.sim_core.folders.workspace import (
     Workspace,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each_run, has_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -163,18 +164,17 @@ def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Co
 
 def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) -> bool:
     """Return whether nothing is left to run."""
-    method, rows = method_of(config), ledger.runs_of(stored.name)
+    method = method_of(config)
     is_finished = stored.state == State.FINISHED  # failed runs are then part of its result
-    if not all(row.has_result or (is_finished and row.state == State.FAILED) for row in rows):
-        return False
-    if runs_without_tables(ledger, rows):
+    is_left = LACKS_RESULT & ~HAS_FAILED if is_finished else LACKS_RESULT
+    if has_run(ledger, stored.name, is_left) or runs_with_lost_tables(ledger, stored.name):
         return False
     if stored.state in ENDED:
         return is_finished or method.is_complete(History(ledger, stored))
-    return not method.is_adaptive and _are_own(stored, rows, config)
+    return not method.is_adaptive and _are_own(stored, each_run(ledger, stored.name), config)
 
 
-def _are_own(experiment: Experiment, rows: Sequence[RunRow], config: ExperimentConfig) -> bool:
+def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig) -> bool:
     """Return whether results have an experiment's detail and files. Before 0.4.0, it took any."""
     model, place = Provenance.of(stored_model(config.model)), {"workspace": config.workspace}
     points = [experiment.config | point["settings"] | place for point in experiment.points]

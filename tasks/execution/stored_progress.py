@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from sqlalchemy import ColumnElement
+
 from quorumlab.sim_core.ledger.experiments import LINKS
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.run_queries import HAS_BEGUN, each_run, parts_of
@@ -30,7 +32,7 @@ def announce_round(session: Session, plan: Plan) -> StoredProgress:
     """Read how far a round has come, and tell the session's listener and telemetry."""
     ledger, found = session.ledger, StoredProgress(plan.runs)
     may_resume = getattr(session.config, "checkpoints", None) is not False
-    conditions = [HAS_BEGUN]
+    conditions: list[ColumnElement[bool]] = [HAS_BEGUN]
     if (replicates := plan.replicates) is not None:
         conditions.append(LINKS.replicate.between(replicates.start, replicates.stop - 1))
     finished: dict[str, int] = {}

@@ -11,8 +11,9 @@ from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stored_points
+from quorumlab.sim_core.ledger.run_queries import count_runs, each_run, has_run, run_of_each_point
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.tables import RUNS, Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
@@ -32,7 +33,7 @@ def has_results(ledger: Ledger, existing: Experiment) -> bool:
     if existing.state != State.FAILED:
         return True
     n_trial_runs = method_of(readable_config(existing)).n_trial_runs
-    return len(ledger.runs_of(existing.name)) > n_trial_runs and ledger.has_steps(existing.name)
+    return count_runs(ledger, existing.name) > n_trial_runs and ledger.has_steps(existing.name)
 
 
 class Growth:
@@ -50,7 +51,7 @@ class Growth:
         method, plan = self._method, self._first
         if not method.is_adaptive or plan.replicates or self._other_steering:
             return plan
-        return method.continued(plan, *self._stored, self._ledger.runs_of(plan.name))
+        return method.continued(plan, *self._stored, each_run(self._ledger, plan.name))
 
     def check(self) -> None:
         """Check that the command only repeats or extends the experiment.
@@ -100,9 +101,9 @@ class Growth:
     def _why_outdated(self) -> str | None:
         """Return why today's code cannot add to the experiment, or None if it can."""
         existing, model = self._existing, load_model(self._config.model)
-        runs = self._ledger.runs_of(existing.name)
-        if {run.model_version for run in runs} - {model.version()}:
+        if has_run(self._ledger, existing.name, RUNS.c.model_version != model.version()):
             return f"the code that simulates {existing.name} has changed{_upgrades(existing)}"
+        runs = run_of_each_point(self._ledger, existing.name)
         stored = {label_of(existing, run): run.config for run in runs}
         for label, now in zip(
             self.plan.labels, map(result_relevant, self.plan.configs), strict=True
