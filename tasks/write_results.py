@@ -231,7 +231,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
     mlflow_runs = {record.label: record.mlflow_run_id for record in results.records}
-    points = [
+    points = (
         {
             "label": label,
             "point": point["values"],
@@ -244,7 +244,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         for label, point, intervals in zip(
             results.labels, results.point_descriptions, results.points, strict=True
         )
-    ]
+    )
     summary = {
         "experiment": outcome.name,
         "key": outcome.key,

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from heapq import nsmallest
+from itertools import chain
 from pathlib import Path
 
 from rich.box import SIMPLE_HEAD
@@ -36,6 +37,7 @@ from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of, readable_config
+from quorumlab.sim_core.ledger.run_queries import parts_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
@@ -52,11 +54,14 @@ from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.durations import in_units
-from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.escaping import for_terminal, printable
 from quorumlab.sim_core.text.messages import once_in_full
+from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
 MAX_LISTED, MAX_STATEMENTS = 20, 5
+MAX_IN_TABLE = 2_000
+"""More runs are listed in plain lines. Rich needs a second for so many."""
 STALE_SECONDS = 30.0
 FIRST_STATES = (State.FAILED, State.QUARANTINED, State.RUNNING, State.PLANNED)
 """The order in which runs are listed, if not all are."""
@@ -80,8 +85,8 @@ def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspac
     file = workspace.experiment(experiment.name) / "summary.json"
     if experiment.state == State.FINISHED and file.is_file():
         with suppress(ValueError):  # `resume` writes it again
-            summary = json.loads(file.read_bytes())
-            heading, *statements = summary.get("answer") or [""]
+            with reading_json(file, "runs") as summary:
+                heading, *statements = summary.get("answer") or [""]
             yield from ["", heading, *(f"• {text}" for text in statements[:MAX_STATEMENTS])] * bool(
                 heading
             )
@@ -103,7 +108,8 @@ def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activit
     """Yield what waits, the time left, and a line for each busy worker."""
     age = time.time() - activity.time
     yield from ("", f"{in_units(age)} ago: " * (age > STALE_SECONDS) + str(activity))
-    by_key = {row.run_key: row for row in rows}
+    firsts = {each.run_keys[0] for each in activity.executing}
+    by_key = {row.run_key: row for row in rows if row.run_key in firsts}
     for each in activity.executing:
         if (row := by_key.get(each.run_keys[0])) is not None:
             others = f" and {len(each.run_keys) - 1} more" * (len(each.run_keys) > 1)
@@ -112,6 +118,41 @@ def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activit
 
 def _provisional(ledger: Ledger, experiment: Experiment) -> ReportTable | None:
     return method_of(readable_config(experiment)).provisional(History(ledger, experiment))
+
+
+def _list_runs(
+    experiment: Experiment, rows: Sequence[RunRow], resumes: Mapping[str, int], console: Console
+) -> None:
+    """Print a line for each run. `resumes` has the step at which an unfinished one would go on."""
+    heads = ["run", "point", "rep.", "state", "steps", "ledger head"]
+    if resumes:
+        heads.append("resumes at")
+    of_points = {row.point: row for row in rows}
+    labels = {point: printable(label_of(experiment, row)) for point, row in of_points.items()}
+
+    def cells(row: RunRow) -> list[str]:
+        steps, head = f"{row.steps_done}/{row.horizon}", (row.ledger_head or "-")[:12]
+        found = [row.run_key[:12], labels[row.point], str(row.replicate), row.state, steps, head]
+        if resumes:
+            found.append(f"step {resumes[row.run_key]}" if row.run_key in resumes else "")
+        return found
+
+    if len(rows) <= MAX_IN_TABLE:
+        table = Table(box=SIMPLE_HEAD, padding=(0, 1, 0, 0))
+        for heading in heads:
+            table.add_column(heading, no_wrap=heading != "point", overflow="fold")
+        for row in rows:
+            table.add_row(*map(for_terminal, cells(row)))
+        console.print(table)
+        return
+    widths = list(map(len, heads))
+    for row in rows:
+        widths = list(map(max, widths, map(len, cells(row))))
+    console.print()
+    for part in parts_of(chain([heads], map(cells, rows))):
+        lines = ("  ".join(map(str.ljust, line, widths)).rstrip() for line in part)
+        console.file.writelines(f" {line}\n" for line in lines)
+    console.print()
 
 
 def show_runs(folder: Path, name: str, console: Console) -> None:
@@ -123,10 +164,10 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
     with opened(folder) as (workspace, ledger):
         name = experiment_called(ledger, name)
         experiment = find_experiment(ledger, name)
-        rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
         means = None if state == State.FINISHED else _provisional(ledger, experiment)
+        rows = ledger.runs_of(name)  # only now, when the runs behind the means are freed
         resumes = kept_steps(
             ledger,
             [row for row in rows if not row.has_result and state != State.FINISHED],
@@ -143,23 +184,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print(for_terminal(line), soft_wrap=True)
     listed = rows
     if is_cut:
-        listed = sorted(rows, key=lambda row: [row.state != s for s in FIRST_STATES])[:MAX_LISTED]
-    table = Table(box=SIMPLE_HEAD, padding=(0, 1, 0, 0))
-    for heading in ("run", "point", "rep.", "state", "steps", "ledger head"):
-        table.add_column(heading, no_wrap=heading != "point", overflow="fold")
-    if resumes:
-        table.add_column("resumes at", no_wrap=True)
-    for row in listed:
-        table.add_row(
-            row.run_key[:12],
-            for_terminal(label_of(experiment, row)),
-            str(row.replicate),
-            row.state,
-            f"{row.steps_done}/{row.horizon}",
-            (row.ledger_head or "-")[:12],
-            *([f"step {resumes[row.run_key]}"] if row.run_key in resumes else []),
-        )
-    console.print(table)
+        listed = nsmallest(MAX_LISTED, rows, key=lambda row: [row.state != s for s in FIRST_STATES])
+    _list_runs(experiment, listed, resumes, console)
     if is_cut:
         console.print(
             f"and {len(rows) - MAX_LISTED:,} more; for all: quorumlab status {name} | less"

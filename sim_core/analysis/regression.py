@@ -154,7 +154,7 @@ def compare_versions(
         smallest=least,
         is_deterministic=question.is_deterministic,
     )
-    old, new = _by_label([replace(run, meanings=meanings) for run in before]), _by_label(after)
+    old, new = _by_label(before), _by_label(after)
     partners, asked = same_points(before, after, is_design=is_design), directed(question.metrics)
     pairs = {
         label: _Point(old[was], new[label], (older or {}).get(was, {}))
@@ -231,7 +231,9 @@ def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparis
         for metric in (metric for metric in asked if metric in both):
             baselines[point.baseline(label, metric)] = point.earlier(metric)
             places.append((label, point.baseline(label, metric), metric))
-        records += [replace(run, label=name) for name, runs in baselines.items() for run in runs]
+        today = meanings_of(point.now)
+        for name, runs in baselines.items():
+            records += [replace(run, label=name, meanings=today) for run in runs]
         records += point.now
     return compare_pairs(records, places, question) if places else ()
 

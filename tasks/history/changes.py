@@ -20,7 +20,6 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -56,15 +55,9 @@ def changes_since(
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
     earlier = {n: collect_results(ledger, n, metrics=asked, units=units).records for n in names}
     if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
-        every = list(after)
-        for runs in earlier.values():
-            then = replace(meanings_of(runs), named=meanings.named)  # only the user's names count
-            every += [replace(run, meanings=then) for run in runs]
-        chosen = iter(with_stored_outcomes(ledger, every))
-        after = list(islice(chosen, len(after)))
-        earlier = {name: list(islice(chosen, len(runs))) for name, runs in earlier.items()}
+        after, earlier = _with_same_outcomes(ledger, after, earlier)
     before, both = earlier[old], (find_experiment(ledger, old), find_experiment(ledger, new))
-    older = _older(held, earlier, meanings_of(after))
+    older = _older(held, earlier)
     found = compare_versions(before, after, question, is_design=has_design(*both), older=older)
     causes = [
         *_files(ledger, *both),
@@ -78,14 +71,30 @@ def changes_since(
     return Changes(causes, found, replace(findings, answer=answer), before, of_units)
 
 
+def _with_same_outcomes(
+    ledger: Ledger, after: Sequence[RunRecord], earlier: dict[str, list[RunRecord]]
+) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
+    """Return the runs with their outcomes. The lists of the earlier ones are used up, to save memory."""
+    every, named = list(after), meanings_of(after).named
+    sizes = {name: len(runs) for name, runs in earlier.items()}
+    for runs in earlier.values():
+        then = replace(meanings_of(runs), named=named)  # only the user's names count
+        runs.reverse()
+        while runs:
+            every.append(replace(runs.pop(), meanings=then))
+    chosen = iter(with_stored_outcomes(ledger, every))
+    now = list(islice(chosen, len(after)))
+    return now, {name: list(islice(chosen, size)) for name, size in sizes.items()}
+
+
 def _older(
-    held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]], meanings: Meanings
+    held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]]
 ) -> dict[str, dict[str, Older]]:
-    """Return the runs of the held results, with today's meanings of the metrics."""
+    """Return the runs of the held results."""
     runs: dict[tuple[str, str], list[RunRecord]] = {}
     for name in {each.night for each in held}:
         for run in earlier[name]:
-            runs.setdefault((name, run.label), []).append(replace(run, meanings=meanings))
+            runs.setdefault((name, run.label), []).append(run)
     older: dict[str, dict[str, Older]] = {}
     for each in held:
         own = runs.get((each.night, each.point_there), [])
