@@ -199,6 +199,7 @@ class _Dispatcher:
     ) -> None:
         executor, orchestrator = self._executor, self._orchestrator
         running: dict[Any, RunKind] = {}
+        batches: dict[Any, Batch] = {}
         room = Room(self._needs, self._session.config.executor, executor.node_sizes)
         ended: queue.SimpleQueue[Any] = queue.SimpleQueue()
         adaptation = Adaptation(
@@ -226,14 +227,15 @@ class _Dispatcher:
                     )
                     self._announce(batch)
                     future = orchestrator.submit(batch, context)
-                    running[future] = kind
+                    running[future], batches[future] = kind, batch
                     future.add_done_callback(ended.put)
                 executor.show_demand(waiting.demand)
                 with contextlib.suppress(queue.Empty):
                     future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
                     del running[future]
+                    batches.pop(future).specs = ()  # Prefect keeps the batch until the flow ends
                     done = _result_of(future)
-                    self._keep(done)
+                    self._executions |= done
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session, self._asked_before)
@@ -260,12 +262,6 @@ class _Dispatcher:
     def _announce(self, batch: Batch) -> None:
         for spec in batch.specs:
             self._session.listener.handed_out(spec, self._resumed_steps.get(spec.run_key, 0))
-
-    def _keep(self, done: Mapping[str, Execution]) -> None:
-        """Note what a batch has done. Runs for which that is the same share one object."""
-        distinct: dict[Execution, Execution] = {}
-        for key, execution in done.items():
-            self._executions[key] = distinct.setdefault(execution, execution)
 
     def _provisional(self) -> ReportTable | None:
         session = self._session

@@ -45,7 +45,8 @@ PLOTS = Cost(1.5, 100, 1.0)
 RAY = Cost(5.0, 750)
 WORKER = Cost(memory_mb=70)
 """Without the model."""
-RUN = Cost(0.0008, 0.005, 0.0012)
+RUN = Cost(0.0008, 0.0021, 0.0017)
+"""With three metrics. Memory and disk space are the growth from 20,000 to 100,000 runs."""
 POINT = Cost(0.008, POINT_MB, 0.002)
 PUBLISHED_POINT = Cost(0.018, 0, 0.013)
 VALUE = Cost(1.5e-6, 0, 3e-6)

@@ -112,8 +112,6 @@ class Schedule:
         """What the waiting runs of measured points will take."""
         self._least_seconds = MIN_SECONDS
         """A longer experiment need not end as evenly."""
-        self.batch_seconds = 0.0
-        """What the latest batch is meant to take."""
         self._unchecked = points[-1][0].point if checks_seed else None
         if may_share_steps([runs[0] for runs in points]):
             self.add(chain.from_iterable(points))
@@ -202,7 +200,7 @@ class Schedule:
         kind = kind or self.kinds()[0]
         part = self._seconds / (2 * n_workers)
         self._least_seconds = max(self._least_seconds, min(LONG_SECONDS, part / 20))
-        target = self.batch_seconds = min(MAX_SECONDS, max_seconds, max(self._least_seconds, part))
+        target = min(MAX_SECONDS, max_seconds, max(self._least_seconds, part))
         untried = math.ceil(min(len(self._points), self._n_runs) / (4 * n_workers))
         specs, share = self._with_check(kind), 0.0
         while len(specs) < max_runs and (first := self._first(kind)):

@@ -116,7 +116,8 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
             context.session.listener.warn(text)
             time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
     LOG.info("batch %d ends: %d runs", batch.index, len(batch.specs))
-    return work.done
+    distinct: dict[Execution, Execution] = {}  # they are kept, so equal ones share an object
+    return {key: distinct.setdefault(each, each) for key, each in work.done.items()}
 
 
 class _Work:

@@ -16,6 +16,7 @@ from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.ledger import engine, experiments, run_queries
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.early_failure import EarlyFailure
+from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.mlflow.live.tally import Tally
@@ -97,6 +98,20 @@ def test_terminal_forgets_the_runs_that_have_ended(tmp_path, traced_bytes):
         terminal.handed_out(spec, 0)
         terminal.ended(spec.run_key, None)
     assert traced_bytes() - before < 10 * len(plan.runs)
+
+
+def test_orchestrator_that_keeps_its_batches_keeps_no_runs(tmp_path):
+    kept = []
+
+    class Keeping(Orchestrator):
+        def submit(self, batch, context):
+            kept.append(batch)
+            return super().submit(batch, context)
+
+    config = walks(tmp_path, 2)
+    with open_session("walks", config) as session:
+        simulate(session, register(session, plan_experiment(config, POINTS)), Keeping())
+    assert {len(batch.specs) for batch in kept} == {0}
 
 
 def test_database_works_in_proportion_to_the_runs(tmp_path, monkeypatch):
