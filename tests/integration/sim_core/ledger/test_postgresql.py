@@ -10,9 +10,11 @@ import pytest
 from pandas.testing import assert_frame_equal
 from sqlalchemy import text
 
+from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.results import run_records, steps_frame
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.errors import LedgerFailed
+from quorumlab.sim_core.ledger import verify
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
@@ -21,6 +23,7 @@ from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
+from tests.support.own_models.batched_walk import RandomWalk
 from tests.support.services.postgres import Postgres, copy_ledger, open_postgres
 from tests.unit.sim_core.ledger.test_condition import (  # noqa: F401
     test_missing_table_and_index_come_with_the_statements_that_make_them,
@@ -31,6 +34,7 @@ from tests.unit.sim_core.ledger.test_retention import *  # noqa: F403
 from tests.unit.sim_core.ledger.test_transactions import (  # noqa: F401
     test_slow_query_is_logged_with_its_plan_and_without_its_values,
 )
+from tests.unit.tasks.test_many_results import simulated
 
 
 @pytest.fixture
@@ -56,6 +60,21 @@ def test_more_runs_are_quarantined_than_a_statement_takes_values(
     execute(ledger, spec)
     ledger.quarantine("experiment", dict.fromkeys(range(66_000), "broken"))
     assert [row["state"] for row in ledger.runs_of("experiment")] == ["quarantined"]
+
+
+def test_library_sees_every_row_of_runs_that_are_selected_in_stretches(
+    tmp_path: Path, postgres: Postgres, monkeypatch
+):
+    monkeypatch.setitem(model_registry.loaded, RandomWalk.name, RandomWalk())
+    monkeypatch.setattr(verify, "MAX_RUNS", 4)
+    with simulated(tmp_path, 5) as session:
+        copy_ledger(session.workspace.database, url := postgres.create())
+    copy = Ledger(open_postgres(url), CheckpointFolder(tmp_path / "files"))
+    runs = [run for run in finished_runs(copy, "walks") if run.id != 3]
+    suites = validate_with_great_expectations(copy, runs).suites
+    copy.dispose()
+    (blocks,) = (each.result for each in suites if each.suite["name"] == "ledger-block")
+    assert [each["result"]["element_count"] for each in blocks["results"]] == [9]
 
 
 def test_copy_of_a_ledger_gives_the_same_results(
