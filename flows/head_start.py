@@ -3,7 +3,7 @@
 A sweep needs Prefect's server, Great Expectations, MLflow, a drawing engine and its workers. They share
 most of their libraries, so the command imports those once, and all are forks: see `tasks.fork_servers`.
 The two that take longest to import their own code begin at once, while the model is loaded and tried.
-Nothing here writes a file, because the settings have not been checked yet.
+Nothing here writes to the workspace, because the settings have not been checked yet.
 
 The functions import late on purpose: the order of their imports decides what each fork inherits.
 """

@@ -48,10 +48,11 @@ def register(session: Session, plan: Plan) -> Plan:
         with planning_cache(config.workspace):
             tables = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
-    existing, plan = use.existing, use.plan
     if use.goes_back:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
+        use = use_of_name(ledger, plan, config, may_start_over=False)  # it has other rounds now
+    existing, plan = use.existing, use.plan
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
     if use.way == Way.REPLACE:
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))

@@ -62,7 +62,9 @@ def validate() -> None:
         ValueError: one is.
     """
     import great_expectations as gx
-    from great_expectations.expectations.core import ExpectColumnValuesToNotBeNull
+    from great_expectations.expectations.core.expect_column_values_to_not_be_null import (
+        ExpectColumnValuesToNotBeNull,
+    )
 
     context = gx.get_context(mode="ephemeral")
     table = context.data_sources.add_sqlite("db", connection_string=STEPS).add_table_asset("steps")

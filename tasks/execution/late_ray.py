@@ -3,7 +3,7 @@
 That Ray lets the experiments of a workspace take turns on the CPUs. But joining it takes seconds, and
 each of its workers imports the model's libraries for itself, which can outlast a small sweep. How long
 a sweep takes is not known before it runs. So an experiment that is alone begins at once, in forks of
-its command. It moves when it has lasted long enough for the joining to matter little, or as soon as
+its command. It moves when it has proved so long that the joining matters little, or as soon as
 another experiment wants the CPUs too. Batches that have begun stay where they are.
 
 For example, 75 quick runs never join Ray. A sweep of an hour joins it after half a minute.
@@ -52,12 +52,12 @@ class LateRay(WatchedExecutor):
         return self._current.figures()
 
     def show_demand(self, count: Callable[[], int]) -> None:
-        """Move to Ray if the time has come and batches are still waiting."""
+        """Move to Ray if the time has come. `count` is 0 once less than a minute of work is waiting."""
         now = self._clock()
         if self._join is None or now < self._looked + LOOK_SECONDS:
             return
         self._looked = now
-        if (now >= self._began + ALONE_SECONDS or not self._is_alone()) and count():
+        if not self._is_alone() or (now >= self._began + ALONE_SECONDS and count()):
             join, self._join = self._join, None
             if (on_ray := join()) is not None:
                 with self._lock:

@@ -127,6 +127,26 @@ def here() -> WorkerId:
     return WorkerId(platform.node() or "localhost", os.getpid())
 
 
+def _seats(stays: Sequence[BatchExecution]) -> dict[WorkerId, WorkerId]:
+    """Return each worker's first predecessor, or itself. One that replaces another is no further worker.
+
+    >>> dead, new = WorkerId("a", 1), WorkerId("a", 2)
+    >>> _seats([BatchExecution(0, 1, dead, 0.0, 4.0), BatchExecution(1, 1, new, 5.0, 9.0)])[new].pid
+    1
+    """
+    ends = {stay.place: stay.ended for stay in stays}
+    seats: dict[WorkerId, WorkerId] = {}
+    free_from: dict[WorkerId, float] = {}
+    for stay in stays:
+        if stay.place not in seats:
+            free = (
+                s for s, at in free_from.items() if s.node == stay.place.node and at <= stay.began
+            )
+            seats[stay.place] = next(free, stay.place)
+            free_from[seats[stay.place]] = ends[stay.place]
+    return seats
+
+
 def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
     """Return how busy workers were, and what would help.
 
@@ -136,9 +156,10 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
     """
     first, last = dict[WorkerId, float](), dict[WorkerId, float]()
     nodes: dict[str, float] = defaultdict(float)
+    seats = _seats(stays)
     for stay in stays:  # in the order of their beginning
-        first.setdefault(stay.place, stay.began)
-        last[stay.place] = stay.ended
+        first.setdefault(seats[stay.place], stay.began)
+        last[seats[stay.place]] = stay.ended
         nodes[stay.place.node] += stay.ended - stay.began
     end = max(last.values())
     total = len(first) * end or 1.0

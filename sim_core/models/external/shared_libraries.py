@@ -2,7 +2,7 @@
 
 The module of the same name in `worker` explains the mechanism. The driver starts that process when it
 first loads the model, and gives its workers a `LibraryServer`, which is only an address. Whenever a fork
-cannot be had, a new interpreter takes its place, with the same results.
+cannot be had, a new interpreter takes its place.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import IO
 
 from quorumlab.sim_core.machine.forked import ForkedProcess
+from quorumlab.sim_core.models.external.worker.fork_server import short_address
 from quorumlab.sim_core.models.external.worker.libraries import COPY
 
 SOCKET = "libraries"
@@ -47,7 +48,8 @@ class LibraryServer:
         }
         order = {"top": str(top), "changed": changed, "nice": os.nice(0)}
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as server:
-            server.connect(str(self.address))
+            with short_address(str(self.address)) as short:
+                server.connect(short)
             return ForkedModel(server, order, printed)
 
 

@@ -3,9 +3,11 @@
 import json
 import re
 import sqlite3
+import time
 from contextlib import closing
 
 import pandas as pd
+import psutil
 import pytest
 
 from quorumlab.sim_core.machine.forked import can_fork
@@ -18,12 +20,22 @@ LIBRARY = """
 with open(__file__ + ".imports", "a") as log:
     log.write("x")
 """
+"""It takes the name of a well-known library, since only those are shared."""
 MODEL = """
 import random
-import counted
+import simpy
 
 def walk(drift=0.0, seed=0):
     return {"end": drift + random.Random(seed).random()}
+"""
+WAITING = """
+import pathlib, time
+
+def wait():
+    pathlib.Path("began").touch()
+    while not pathlib.Path("go").exists():
+        time.sleep(0.02)
+    return 1
 """
 WATCH = """
 import os, sys, threading
@@ -60,13 +72,13 @@ def sweep(folder, *, may_fork):
     library, project, log = folder / "site-packages", folder / "project", folder / "log"
     for each in (library, project):
         each.mkdir(parents=True)
-    (library / "counted.py").write_text(LIBRARY)
+    (library / "simpy.py").write_text(LIBRARY)
     (project / "model.py").write_text(MODEL)
     command = command_after(folder / "bin", WATCH.format(may_fork=may_fork, log=str(log)))
     program = Program(project, {"PYTHONPATH": str(library)}, command=command, is_cold=True)
     done = program.run(*SWEEP, "experiment.replicates=12")
     assert (done.returncode, done.stderr) == (0, ""), done.stdout
-    return program, log.read_text().splitlines(), len((library / "counted.py.imports").read_text())
+    return program, log.read_text().splitlines(), len((library / "simpy.py.imports").read_text())
 
 
 @pytest.fixture(scope="module")
@@ -110,3 +122,33 @@ def test_results_and_files_are_the_same_without_forks(forked, tmp_path):
     assert answers[0] == answers[1]
     assert published(program) == published(forked[0])
     assert published(program)[1] == [("FINISHED",)] * 3
+
+
+@pytest.mark.parametrize("kills_server", [True, False])
+def test_runs_outlive_the_libraries_process_and_a_kill_leaves_no_copy(tmp_path, kills_server):
+    (tmp_path / "model.py").write_text(WAITING)
+    (temporary := tmp_path.parent / f"{tmp_path.name}-tmp").mkdir()
+    program = Program(tmp_path, {"TMPDIR": str(temporary)})
+    alone = "orchestrator=none", "tracking=off", "executor.num_cpus=1", "check_seed=false"
+    process = program.start("run", "--model", "model.py:wait", "experiment.replicates=3", *alone)
+    try:
+        program.wait_for(process, lambda: any(temporary.rglob("began")))
+        (run,) = temporary.rglob("began")
+        family = psutil.Process(process.pid).children(recursive=True)
+        # The server is the parent of two watchers: that of the trial, and that of the worker.
+        (server,) = (
+            p for p in family if "model.py:wait" in p.cmdline()[-1] and len(p.children()) == 2
+        )
+        if kills_server:
+            server.kill()
+        run.with_name("go").touch()
+        program.wait_for(
+            process, lambda: program.query("SELECT 1 FROM run WHERE state = 'finished'")
+        )
+        assert program.query("SELECT 1 FROM run WHERE state = 'failed'") == []
+        process.kill()
+        assert psutil.wait_procs(family, timeout=60)[1] == []
+        while any(temporary.rglob("copy-*")):  # pytest's limit of time ends a failure
+            time.sleep(0.1)
+    finally:
+        program.stop_all()

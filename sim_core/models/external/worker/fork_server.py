@@ -25,7 +25,8 @@ import os
 import select
 import signal
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Any
 
 MAX_FILES = 16
@@ -72,6 +73,17 @@ def serve_forks(requests: _socket.socket, lifeline: int) -> tuple[Any, list[int]
             return _introduce(connection), for_child
         connections[child] = connection
         _close(for_child)
+
+
+@contextmanager
+def short_address(path: str) -> Iterator[str]:
+    """Yield another path for a socket, since the system allows only about 100 bytes for it."""
+    parent, _, name = path.rpartition("/")
+    folder = os.open(parent, os.O_RDONLY)
+    try:
+        yield f"/proc/self/fd/{folder}/{name}"
+    finally:
+        os.close(folder)
 
 
 def _receive_files(requests: _socket.socket) -> list[int]:

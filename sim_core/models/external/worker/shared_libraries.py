@@ -2,49 +2,53 @@
 
 Importing Mesa takes seconds, and each worker needs a process of the model in its own copy of the
 project. So the first such process pauses in the middle of the model's import, as in `head_start`: after
-the statements that only import libraries, and before any of the user's code. There it becomes a fork
-server. Each fork *moves* to the copy of its client, and goes on with the import as a new process would.
+the statements that only import well-known libraries, and before any of the user's code. There it becomes
+a fork server. Each fork *moves* to the copy of its client, and goes on as a new process would.
 
 For example, `model.py` begins with `import mesa` and `from agents import Wolf`. The server imports Mesa.
 Each fork imports `agents` and the rest of `model.py`, from its own copy.
 
-A fork can move only if the libraries hold nothing of the first copy, and nothing that forks would
-share. `_obstacle` checks that. If there is an obstacle, the process stays an ordinary one, and each
-worker imports the libraries for itself.
+Why only well-known libraries? Any other may remember where or in which process it was imported, such
+as the script's folder for its outputs, or a scratch file that is named after the process ID. All workers
+would then use that of the server, and no check can find every such case. So the first import of another
+library ends the shared part. `_obstacle` adds what depends on the project or on the machine. If there is
+one, the process stays an ordinary one, and each worker imports the libraries for itself.
 """
 
 from __future__ import annotations
 
 import _socket
 import gc
+import importlib.util
+import json
 import os
 import random
 import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from itertools import takewhile
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any
 
 from . import forking, opened, position
 from .calling.head_start import first_imports
-from .fork_server import serve_forks
-from .libraries import copy, is_library
+from .fork_server import serve_forks, short_address
+from .libraries import COPY, copy, is_library
 from .messages import Response
-from .protocol import PRINTED, WORKER
+from .protocol import PRINTED, STDLIB
 from .watcher import start_watcher, stay_until_the_end
 
 if TYPE_CHECKING:
     from .target import Target
 
-SERVICES = frozenset(("prefect", "mlflow", "ray", "great_expectations"))
-"""These read variables on import that a command sets only after it has tried the model."""
-MAY_ASK_FOR_FOLDER = frozenset(("inspect", "coverage.files", "multiprocessing.process"))
-"""The first two only name source files with it. `_move` corrects what the third remembers."""
+WELL_KNOWN = frozenset(
+    ("numpy", "scipy", "pandas", "numba", "networkx", "sklearn", "statsmodels", "sympy")
+).union(("mesa", "simpy", "matplotlib", "seaborn", "tqdm", "yaml"))
+"""Libraries that keep no folder and no process ID from their import. Python's own count as well."""
 
 
 class SharedImport:
-    """The pause in the first process's import. `SharedLibraries` is the engine's end."""
+    """The pause in the first process's import. `LibraryServer` is the engine's end."""
 
     def __init__(
         self,
@@ -60,9 +64,8 @@ class SharedImport:
         """Import the libraries. Return in each fork; or in this process, if it cannot be a server."""
         statements = _statements(location)
         began, before = time.time(), _State()
-        with _noting_callers_of_getcwd() as callers:
-            exec("\n".join(statements), {"__name__": "libraries"})  # noqa: S102 - the model's own
-        obstacle = _obstacle(before, callers) if statements else "it begins with no library"
+        exec("\n".join(statements), {"__name__": "libraries"})  # noqa: S102 - the model's own
+        obstacle = _obstacle(before) if statements else "it begins with no well-known library"
         listener = None if obstacle else _listen(self._address)
         seconds = time.time() - began
         if listener is None:
@@ -85,6 +88,7 @@ class SharedImport:
         def moved(text: str) -> str:
             return text.replace(old, new)
 
+        os.environ[COPY] = json.dumps(dict(copy(), top=new))  # JSON may have escaped the path
         for name, value in list(os.environ.items()):
             if old in value:
                 os.environ[name] = moved(value)
@@ -100,7 +104,7 @@ class SharedImport:
         for folder in [folder for folder in sys.path_importer_cache if folder.startswith(old)]:
             del sys.path_importer_cache[folder]
         if processes := sys.modules.get("multiprocessing.process"):
-            vars(processes)["ORIGINAL_DIR"] = str(Path.cwd())
+            vars(processes)["ORIGINAL_DIR"] = str(Path.cwd())  # the one folder that Python keeps
         position.share_position()
         opened.move(moved)
         self._model.move(moved)
@@ -129,37 +133,45 @@ class _State:
     """What importing the libraries must leave as it is."""
 
     def __init__(self) -> None:
-        self.folder, self.files = Path.cwd(), forking.descriptors(lambda _: True)
-        self.sockets, self.modules = forking.sockets(), set(sys.modules)
-        self.read = set(opened.report()["read"])
+        self.files = forking.descriptors(lambda _: True)
+        self.sockets, self.read = forking.sockets(), set(opened.report()["read"])
 
 
 def _statements(location: str) -> list[str]:
-    """Return the statements that Python would execute first, as long as they only import libraries."""
+    """Return the statements that Python would execute first, as long as they may be shared."""
     root = Path(sys.path[0])
     if location.endswith(".py"):
-        return list(first_imports(Path(location).absolute(), root))
-    package, is_dotted, _ = location.partition(".")
+        statements = first_imports(Path(location).absolute(), root, _is_well_known)
+        return list(takewhile(lambda text: not _brings_others(text), statements))
+    package = location.partition(".")[0]
     if is_library(package):  # as in mesa.examples:Schelling
-        return [f"import {package}"] if is_dotted else []
+        return [f"import {package}"] if package in WELL_KNOWN else []
     file = root.joinpath(*location.split(".")).with_suffix(".py")
-    return list(first_imports(file, root)) if file.is_file() else []
+    return _statements(str(file)) if file.is_file() else []
 
 
-def _obstacle(before: _State, callers_of_getcwd: set[str]) -> str | None:
+def _is_well_known(package: str) -> bool:
+    if not is_library(package):
+        return False
+    if package in WELL_KNOWN or package in sys.builtin_module_names:
+        return True
+    spec = importlib.util.find_spec(package)
+    origin = str(spec and spec.origin)
+    return origin == "frozen" or (origin.startswith(STDLIB) and "-packages/" not in origin)
+
+
+def _brings_others(statement: str) -> bool:
+    return "mesa" in statement and "visualization" in statement  # it imports a web framework
+
+
+def _obstacle(before: _State) -> str | None:
     """Return why forks of this process would differ from new processes, or None."""
     top, report = copy()["top"], opened.report()
-    if callers := callers_of_getcwd - MAY_ASK_FOR_FOLDER:
-        return f"{min(callers)} may remember the current folder"
-    if Path.cwd() != before.folder:
-        return "a library changes the current folder"
     new_reads = report["read"].keys() - before.read
     if report["written"] or any(path.startswith(top) for path in new_reads):
-        return "a library writes a file, or reads one of the project"
+        return "a library writes a file, or reads one of the project"  # such as matplotlibrc
     if forking.descriptors(lambda _: True) != before.files or _has_children():
         return "a library keeps a file open, or has started a program"
-    if services := SERVICES & (sys.modules.keys() - before.modules):
-        return f"it imports {min(services)}"
     return forking.obstacle_to_fork(before.sockets)
 
 
@@ -171,36 +183,12 @@ def _has_children() -> bool:
     return True
 
 
-@contextmanager
-def _noting_callers_of_getcwd() -> Iterator[set[str]]:
-    """Yield the modules that ask for the current folder within the block, also through `abspath`."""
-    callers: set[str] = set()
-    original, is_active = os.getcwd, True
-
-    def getcwd() -> str:
-        frame: Any = sys._getframe().f_back if is_active else None  # noqa: SLF001
-        while frame and _module_of(frame).partition(".")[0] in ("posixpath", "pathlib"):
-            frame = frame.f_back
-        if frame and not frame.f_code.co_filename.startswith(WORKER):
-            callers.add(_module_of(frame))
-        return original()
-
-    os.getcwd = getcwd
-    try:
-        yield callers
-    finally:
-        os.getcwd, is_active = original, False
-
-
-def _module_of(frame: Any) -> str:
-    return str(frame.f_globals.get("__name__"))
-
-
 def _listen(address: str) -> _socket.socket | None:
     listener = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
     try:
-        listener.bind(address)
-    except OSError:  # the path is too long, or its file system has no sockets
+        with opened.unnoticed(), short_address(address) as short:
+            listener.bind(short)
+    except OSError:  # its file system has no sockets
         listener.close()
         return None
     return listener

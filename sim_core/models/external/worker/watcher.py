@@ -24,8 +24,10 @@ def start_watcher() -> None:
 
     This needs a separate process, because compiled code can hold the GIL and block a thread.
     """
+    signal.pthread_sigmask(signal.SIG_BLOCK, [STAY])  # until the watcher has its handler
     child = os.fork()
     if child == 0:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [STAY])
         return
     os.close(1)
     adopt_orphans()
@@ -44,21 +46,24 @@ def start_watcher() -> None:
             exit_like(status)
 
     def wait_for_end(*_: object) -> None:
+        adopt_orphans(is_on=False)
         while True:
             signal.pause()
 
     signal.signal(signal.SIGCHLD, exit_if_ended)
     signal.signal(STAY, wait_for_end)
     exit_if_ended()
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [STAY])
     while not is_abandoned(None):  # macOS also returns, with nothing, while a request is unread
         time.sleep(0.01)
     end_all()
 
 
 def stay_until_the_end() -> None:
-    """Let the watcher of this process wait for its end, even if the engine dies.
+    """Let the watcher of this process wait for its end, and leave its descendants alone.
 
-    A fork server needs that. Its children have watchers of their own, which must remove their copies.
+    A fork server needs that. Its children have watchers of their own. They must go on if the server
+    is killed, and remove their copies if the engine is.
     """
     os.kill(os.getppid(), STAY)
 
@@ -70,12 +75,12 @@ def is_abandoned(timeout: int | None) -> bool:
     return bool(closed.poll(timeout))
 
 
-def adopt_orphans() -> None:
+def adopt_orphans(*, is_on: bool = True) -> None:
     """Become the parent of descendants whose parent has ended. Only Linux offers that."""
     with suppress(ImportError, AttributeError, OSError):
         import ctypes
 
-        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, int(is_on), 0, 0, 0)
 
 
 def end_all() -> None:

@@ -53,7 +53,7 @@ def test_it_makes_way_for_another_experiment_and_finishes_its_batch(scene):
     begun = scene.late.follow(["a", "b"])
     assert next(begun) == ("processes", False)
     scene.is_alone = False
-    assert scene.look(2) == "Ray"
+    assert scene.look(2, n_waiting=0) == "Ray"
     assert list(scene.late.follow(["c"])) == [("Ray", False)]
     assert list(begun) == [("processes", False)]
     assert (scene.processes.is_closed, scene.ray.is_closed) == (True, False)

@@ -51,7 +51,9 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     reply({"done": True})
 
 
-def first_imports(file: Path, root: Path) -> Iterator[str]:
+def first_imports(
+    file: Path, root: Path, is_wanted: Callable[[str], bool] = is_library
+) -> Iterator[str]:
     """Yield the statements that Python executes first, as long as they only import libraries."""
     packages = [root / folder / "__init__.py" for folder in file.relative_to(root).parents][-2::-1]
     for source in filter(Path.is_file, [*packages, file]):
@@ -63,7 +65,7 @@ def first_imports(file: Path, root: Path) -> Iterator[str]:
                 modules = [str(node.module)]
             else:
                 return
-            if not all(is_library(module.partition(".")[0]) for module in modules):
+            if not all(is_wanted(module.partition(".")[0]) for module in modules):
                 return
             yield ast.unparse(node)
 

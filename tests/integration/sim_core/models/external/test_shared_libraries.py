@@ -2,10 +2,12 @@
 
 import os
 import random
+import tempfile
 
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.models.external import frozen
 
@@ -16,8 +18,8 @@ pytestmark = [
 
 COUNT = "with open(__file__ + '.imports', 'a') as log:\n    log.write('x')\n"
 MODEL = """
-import random
-import library
+import json, os, random
+import NAME as library
 from pathlib import Path
 from rates import FIRST
 
@@ -25,16 +27,18 @@ def run(x=0, seed=0):
     library.save("out.txt", f"{x} {seed}")
     here = Path(__file__).parent
     is_own = (here / "out.txt").read_text() == f"{x} {seed}" and Path.cwd() == here
+    is_own = is_own and str(here).startswith(json.loads(os.environ["QUORUMLAB_COPY"])["top"])
     return {"is_own": int(is_own), "y": x + FIRST + int((here / "data.txt").read_text()), "drawn": random.Random(seed).random()}
 """
 SAVE = "def save(name, text):\n    with open({}, 'w') as file:\n        file.write(text)\n"
 LIBRARIES = {
     "plain": "import multiprocessing, inspect\n" + SAVE.format("name"),
-    "remembers its folder": "import os\nHOME = os.path.abspath('.')\n"
-    + SAVE.format("HOME + '/' + name"),
     "reads the project": "open('data.txt').close()\n" + SAVE.format("name"),
     "keeps a file": "held = open(__file__)\n" + SAVE.format("name"),
+    "is unknown": "import os, sys\nHOME = os.path.dirname(sys.argv[0])\n"
+    + SAVE.format("HOME + '/' + name"),
 }
+"""All but the last take the name of a well-known library."""
 QUICK = ("executor=processes", "executor.num_cpus=2", "check_seed=false", "tracking=off")
 QUICK += ("output.plots=false", "validation=off")
 
@@ -44,8 +48,9 @@ def sweep(folder, monkeypatch, library):
     site, project = folder / "site-packages", folder / "project"
     for each in (site, project):
         each.mkdir(parents=True)
-    (site / "library.py").write_text(COUNT + LIBRARIES[library])
-    (project / "model.py").write_text(MODEL)
+    name = "simkit" if library == "is unknown" else "simpy"
+    (site / f"{name}.py").write_text(COUNT + LIBRARIES[library])
+    (project / "model.py").write_text(MODEL.replace("NAME", name))
     (project / "rates.py").write_text("FIRST = 10")
     (project / "data.txt").write_text("100")
     monkeypatch.chdir(project)
@@ -63,12 +68,10 @@ def sweep(folder, monkeypatch, library):
     assert runs["is_own"].tolist() == [1] * 6
     assert runs["y"].tolist() == [111] * 3 + [112] * 3
     assert runs["drawn"].tolist() == [random.Random(seed).random() for seed in (1, 2, 3)] * 2
-    return results, len((site / "library.py.imports").read_text())
+    return results, len((site / f"{name}.py.imports").read_text())
 
 
 def details_of(folder):
-    from quorumlab.sim_core.ledger.access import opened
-
     with opened(folder / "workspace") as (_, ledger):
         (experiment,) = ledger.experiments()
         rows = ledger.runs_of(experiment.name)
@@ -76,6 +79,8 @@ def details_of(folder):
 
 
 def test_forks_move_to_their_own_copies_and_record_the_same_use(tmp_path, monkeypatch):
+    (temporary := tmp_path / "tmpö").mkdir()
+    monkeypatch.setattr(tempfile, "tempdir", str(temporary))
     assert sweep(tmp_path / "a", monkeypatch, "plain")[1] == 1
     monkeypatch.setattr(frozen, "can_fork", lambda: False)
     assert sweep(tmp_path / "b", monkeypatch, "plain")[1] > 1
