@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
+from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import NOT_COMPARED
@@ -73,3 +75,16 @@ def read_results(
         effort=effort or SimulationEffort(),
         folder=session.folder,
     )
+
+
+def read_plain_results(
+    session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
+) -> Outcome:
+    """Do what `read_results` does, for a user's own flow: the metrics of each run are a dictionary.
+
+    Such a flow may pass them to `json` or to pandas. Our own keep them in columns, which take less memory.
+    """
+    outcome = read_results(session, report, effort)
+    records = outcome.results.records
+    records[:] = [replace(run, metrics=as_dict(run.metrics)) for run in records]
+    return outcome
