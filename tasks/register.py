@@ -31,6 +31,8 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
+MANY_RUNS = 50_000
+"""Registering so many takes seconds."""
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -43,6 +45,8 @@ def register(session: Session, plan: Plan) -> Plan:
     """
     ledger, config = session.ledger, session.config
     _await_turn(session)
+    if len(plan.runs) >= MANY_RUNS:
+        session.listener.stage(f"entering {len(plan.runs):,} runs in the ledger")
     tables = ""
     if any(map(Recording.of(load_model(config.model)).may_have_tables, plan.configs)):
         with planning_cache(config.workspace):
