@@ -20,7 +20,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.cluster import RELEASE
 from quorumlab.sim_core.models.external.frozen import executable_of
-from quorumlab.sim_core.models.external.pool import Host, described
+from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.pool import described
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of

@@ -20,7 +20,8 @@ from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.frozen import moved_program, todays_version
-from quorumlab.sim_core.models.external.pool import Host, host_of
+from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.process import DEFAULTS
 from quorumlab.sim_core.models.external.request import prepared_request
 from quorumlab.sim_core.models.external.script.main_function import Found, Lines, MainFunction

@@ -17,7 +17,8 @@ from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.detection.detect import with_binding
-from quorumlab.sim_core.models.external.pool import Host, described, host_of
+from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings

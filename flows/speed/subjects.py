@@ -18,9 +18,10 @@ from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.models.external.earlier import Commit, Earlier, Stored, composing_with
 from quorumlab.sim_core.models.external.frozen import moved_program
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.models.external.model import EXTERNAL
-from quorumlab.sim_core.models.external.pool import Host, host_of, take_host
+from quorumlab.sim_core.models.external.pool import host_of, take_host
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import value_at

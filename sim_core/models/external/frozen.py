@@ -13,7 +13,8 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.models.external.earlier import EARLIER
-from quorumlab.sim_core.models.external.pool import Host, adopt, described
+from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.pool import adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.worker.calling.loading import (
     is_script,

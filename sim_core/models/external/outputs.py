@@ -15,7 +15,7 @@ from quorumlab.sim_core.folders.temporary import remove
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
-from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of

@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
-from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request

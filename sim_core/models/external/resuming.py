@@ -15,7 +15,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Arrays
-from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.usage import usage_of
 from quorumlab.sim_core.models.external.worker.messages import Request, Response

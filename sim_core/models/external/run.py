@@ -22,9 +22,10 @@ from quorumlab.sim_core.model_interface.evidence import (
 )
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.models.external.detection.detect import with_binding
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.misread import VERSION
 from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
-from quorumlab.sim_core.models.external.pool import Host, host_of
+from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import (
     Saved,

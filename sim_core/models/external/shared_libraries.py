@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import socket
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -58,6 +58,29 @@ class LibraryProcess:
 
     def __init__(self, close: Callable[[], None]) -> None:
         weakref.finalize(self, close)
+
+
+ACCEPTED: dict[Hashable, LibraryServer] = {}
+"""In a worker: what the driver has offered, by the model and its version."""
+
+
+class Offer:
+    """Lets a worker start the model's processes as forks of the driver's libraries, when it is called.
+
+    The libraries' process lives as long as the driver holds the offer, even if its host is closed.
+    """
+
+    def __init__(
+        self, model: Hashable, server: LibraryServer, process: LibraryProcess | None
+    ) -> None:
+        self._offered, self._process = {model: server}, process
+
+    def __getstate__(self) -> dict[str, object]:
+        return {"_offered": self._offered}
+
+    def __call__(self) -> None:
+        """Accept the offer."""
+        ACCEPTED.update(self._offered)
 
 
 class ForkedModel(ForkedProcess):

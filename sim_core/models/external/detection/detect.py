@@ -15,8 +15,9 @@ from quorumlab.sim_core.models.external.binding import (
 )
 from quorumlab.sim_core.models.external.binding_words import own_way_advice
 from quorumlab.sim_core.models.external.detection.seeds import SeedGuess
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.parameters import recorded
-from quorumlab.sim_core.models.external.pool import Host, described
+from quorumlab.sim_core.models.external.pool import described
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
     ExternalSettings,

@@ -12,10 +12,10 @@ from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.isolation import time_limit
 from quorumlab.sim_core.models.external.measuring.script import MeasuredMain
 from quorumlab.sim_core.models.external.outputs import Collected
-from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.script.main_function import Found

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.process import DEFAULTS
 from quorumlab.sim_core.models.external.request import (
     binding_of,

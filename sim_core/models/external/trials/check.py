@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import LIKE_A_SEED, Binding
 from quorumlab.sim_core.models.external.binding_words import own_way_advice
-from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.parts.reading import mean_of
