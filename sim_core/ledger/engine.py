@@ -322,7 +322,7 @@ def watch_queries(
         kind = OPERATIONS.get(statement.split(maxsplit=1)[0].upper())
         if operations is not None and kind is not None:
             operations.record(kind, seconds, failed=failed)
-        if seconds >= slow_seconds:
+        if seconds >= slow_seconds and LOG.hasHandlers():  # without a log, Python would print it
             is_query = kind == "ledger.read"
             plan = _plan(connection, statement, parameters) if is_query and not failed else ""
             note = " (stopped)" if failed else plan

@@ -127,6 +127,13 @@ def run_of_each_point(ledger: ExperimentTables, name: str) -> list[RunRow]:
     return sorted(rows, key=lambda row: row.point)
 
 
+def mlflow_runs(ledger: ExperimentTables, name: str) -> set[str]:
+    """Return the IDs of the MLflow runs in which the runs of an experiment are published."""
+    known = select(LINKS.mlflow_run_id).where(LINKS.experiment == name).distinct()
+    with ledger.reading() as connection:
+        return set(filter(None, connection.scalars(known)))
+
+
 def keys_that_begin_with(ledger: ExperimentTables, start: str) -> list[str]:
     """Return the matching keys among the runs of all experiments."""
     is_linked = exists().select_from(EXPERIMENT_RUNS).where(LINKS.run == RUNS.c.id)

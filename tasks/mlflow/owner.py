@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.folders.workspace_identity import MARK, Identity, provide_identity
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.run_queries import each_run, mlflow_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.tasks.mlflow.additions import NAME, NOTE, PARENT
 from quorumlab.tasks.mlflow.client import search_runs, tracking_address, user_name
 from quorumlab.tasks.mlflow.content import Content
@@ -105,12 +105,8 @@ class Owner:
         return Identity(id=content_hash(self.experiment.created_at)[:12])
 
     @cached_property
-    def _rows(self) -> list[RunRow]:
-        return self.ledger.runs_of(self.experiment.name)
-
-    @cached_property
     def _recorded(self) -> set[str]:
-        return {row.mlflow_run_id for row in self._rows if row.mlflow_run_id}
+        return mlflow_runs(self.ledger, self.experiment.name)
 
     def _is_recorded(self, run: Run) -> bool:
         return run.info.run_id in self._recorded
@@ -120,7 +116,8 @@ class Owner:
 
     def _unmarked(self, runs: Sequence[Run], marked: set[str]) -> Iterator[str]:
         """Yield the ids of the runs without a mark that an earlier release has published for it."""
-        starts = {round(1e3 * row.claimed_at) for row in self._rows if row.claimed_at}
+        rows = each_run(self.ledger, self.experiment.name)
+        starts = {round(1e3 * row.claimed_at) for row in rows if row.claimed_at}
         parents = {run.data.tags.get(PARENT) for run in runs if self._is_recorded(run)}
         follows_ours = False
         for run in sorted(runs, key=lambda run: (run.info.start_time, _is_whole(run))):
