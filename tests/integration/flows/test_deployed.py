@@ -32,8 +32,9 @@ from tests.support.docs.pages import ROOT
 DEPLOYMENTS = yaml.safe_load((ROOT / "prefect.yaml").read_text())["deployments"]
 REQUIRED = {"config": {}, "points": [], "experiments": ["one"], "study": "quickstart"}
 TOO_MANY = {
-    "nodes": list(range(5_000, 5_200)),
+    "nodes": list(range(5_000, 5_020)),
     "adversaries": ["flipper"],
+    "adversary_shares": [n / 100 for n in range(10)],
     "replicates": 1_000,
     "detectors": ["zscore", "ewma", "cusum", "ecod", "hbos", "mahalanobis"],
 }
