@@ -103,8 +103,13 @@ def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
     changed = changed_runs(ledger, finished)
     rows = [row for row in finished if row.id in changed]
 
+    tenths_shown = -1
+
     def show_progress(n_done: int) -> None:
-        if n_done < len(rows):
+        """Say it once for each tenth, since a log file gets a line each time."""
+        nonlocal tenths_shown
+        if n_done < len(rows) and 10 * n_done // len(rows) > tenths_shown:
+            tenths_shown = 10 * n_done // len(rows)
             session.listener.stage(f"validating the ledger: {n_done:,} of {len(rows):,} runs")
 
     failed = find_failures(ledger, rows, show_progress)
