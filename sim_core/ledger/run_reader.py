@@ -2,7 +2,7 @@
 
 The runs of a point have the same settings, and their details mostly differ only in the seed.
 Parsed anew for each run, these would take several kilobytes, which is more than all the rest. So
-equal texts are parsed once, and the runs get the very same objects. Nobody may change those.
+equal texts are parsed once, and the runs get the very same objects. Do not change those.
 
 >>> read = RunReader("tills")._details
 >>> one, other = (read(f'{{"seed": {n}, "used": {{"paths": ["m.py"]}}}}') for n in (1, 2))

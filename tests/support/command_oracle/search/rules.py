@@ -94,7 +94,9 @@ def search_without_name(user, known):
     for search in (first, second):
         done = user.enter(search)
         expect_code(done, 0, 1)
-        name = re.search(r"^results +\S*experiments/(\S+)", done.out, re.MULTILINE)[1]
+        name = re.search(r"^(?:results|report) +\S*experiments/([^/\s]+)", done.out, re.MULTILINE)[
+            1
+        ]
         expect_none("two unnamed searches are one experiment", used & {name})
         used.add(name)
         _check(user, replace(search, name=name), done)
