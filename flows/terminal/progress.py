@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-import os
-import shlex
-import shutil
-import sys
 import threading
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import NamedTuple
 
 from rich.console import Console, RenderableType
@@ -28,10 +22,14 @@ from rich.progress import (
 )
 from rich.text import Text
 
-from quorumlab.flows.environment import workspace_folder
-from quorumlab.flows.services.mlflow_pages import ALL_POINTS, live_link, mlflow_links
-from quorumlab.flows.services.prefect_server import is_temporary
-from quorumlab.flows.services.processes import MLFLOW, address_of
+from quorumlab.flows.services.mlflow_pages import live_link
+from quorumlab.flows.terminal.closing_lines import (
+    closing_lines,
+    command_in_shell,
+    counted,
+    places_of_results,
+    unreported_metrics,
+)
 from quorumlab.flows.terminal.findings import (
     FEWEST_LINES,
     MOST_LINES,
@@ -41,22 +39,15 @@ from quorumlab.flows.terminal.findings import (
     show_warning,
 )
 from quorumlab.flows.terminal.tables import at_a_glance
-from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
-from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PointRuns
-from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, State
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.text.messages import expect_known, without_logins
-from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
-from quorumlab.tasks.write_results import PAGE
 
 MAX_BARS, MAX_CHANGES = 8, 6
 LINES_BELOW, LINES_OF_ERROR = 8, 3
@@ -164,7 +155,7 @@ class Terminal(ProgressListener):
             if not before:
                 self.console.print(
                     f"[bold]{escape(plan.name)}[/]: "
-                    + ", ".join(_counted(n, unit) for unit, n in size.items())
+                    + ", ".join(counted(n, unit) for unit, n in size.items())
                     + (f" ({self._done:,} already done)" if self._done and not after else "")
                 )
             if plan.n_in_all is not None:
@@ -255,7 +246,9 @@ class Terminal(ProgressListener):
         is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
         notes = list(found.answer.notes)
         notes += [
-            f"{s.text} {_command(session, *s.command)}" for s in found.next_steps if not is_few
+            f"{s.text} {command_in_shell(session, *s.command)}"
+            for s in found.next_steps
+            if not is_few
         ]
         answer = replace(found.answer, notes=tuple(notes))
         self._changes = Findings(answer, tables=found.tables if is_few else ())
@@ -287,14 +280,14 @@ class Terminal(ProgressListener):
         self.display.stop()
         if not self._has_answered:
             self.compared(outcome)
-        for text in _unreported(outcome, session):
+        for text in unreported_metrics(outcome, session):
             self.warn(text)
-        for line in _notes(outcome):
+        for line in closing_lines(outcome):
             self.console.print(line, highlight=False)
-        places = _places(outcome, session)
+        places = places_of_results(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
         for step in outcome.conclusion.next_steps:
-            command = f" {_command(session, *step.command)}" if step.command else ""
+            command = f" {command_in_shell(session, *step.command)}" if step.command else ""
             hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
             self.console.print(hint, soft_wrap=True)
 
@@ -311,103 +304,3 @@ def _counts(runs: PointRuns, committed: Mapping[str, int]) -> _Counts:
     horizon = runs.pattern.steps
     done = [committed.get(key, 0) for key in runs.run_keys()] if committed else []
     return _Counts(len(runs) * horizon, sum(done), sum(steps >= horizon for steps in done))
-
-
-def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
-    """Yield a warning for each metric that the user has described and no run has reported."""
-    reported = metric_names(outcome.results.records)
-    described = getattr(session.config, "metrics", None)
-    if reported and isinstance(described, dict):
-        for name in described:
-            is_derived = parse_expression(name, reported) or parse_threshold(name)
-            if stored_name(name) not in reported and not is_derived:
-                try:
-                    expect_known("metric", [name], reported, "metrics")
-                except UserError as error:
-                    yield str(error)
-
-
-def _notes(outcome: Outcome) -> list[str]:
-    """Return summary lines about run states, validation and worker utilisation."""
-    counts, records = outcome.counts, outcome.results.records
-    validity = "ledger not validated"
-    if outcome.validation is not None:
-        unmet = (failure["expectation"] for failure in outcome.validation["failed"])
-        is_sound = all(name.startswith(OWN_EXPECTATION) for name in unmet)
-        validity = "ledger valid" if is_sound else "[red]ledger NOT valid[/]"
-        if is_sound and not outcome.validation["success"]:
-            validity += ", [red]your expectations NOT met[/]"
-    states = "".join(f", {counts[s]} {s}" for s in ("failed", "quarantined") if counts[s])
-    finished = f"{counts['finished']} of {counts['planned']} runs finished"
-    seconds = f"{outcome.wall_seconds:.0f} s without start-up"
-    executor = escape(outcome.effort.executor or "nothing simulated")
-    lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {executor}; {seconds}"]
-    lines += map(escape, outcome.conclusion.remarks)
-    if not outcome.conclusion.is_sample:
-        return lines
-    n_more = len(outcome.results.meanings.beyond_limit(metric_names(records)))
-    if n_more and not (outcome.comparison and outcome.comparison.is_sweep):  # that covers all
-        more = _counted(n_more, "more metric")
-        lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
-    if shared := sum(record.steps_shared for record in records):
-        simulated = sum(record.steps_executed for record in records)
-        lines.append(
-            f"{simulated:,} steps simulated, {shared:,} shared with runs of the same history"
-        )
-    if (utilisation := outcome.effort.utilisation) and utilisation.advice != LITTLE:
-        lines.append(f"[dim]{utilisation}[/]")
-    if outcome.effort.adjustments:
-        reasons = ", ".join(
-            dict.fromkeys(filter(None, (a["shortage"] for a in outcome.effort.adjustments)))
-        )
-        lines.append(f"ran fewer runs at once to spare the machine ({reasons}); see summary.json")
-    return lines
-
-
-def _counted(n: int, noun: str) -> str:
-    return f"{n:,} {noun}{'' if n == 1 else 's'}"
-
-
-def _places(outcome: Outcome, session: Session) -> str:
-    """Return the paths of the results, and links to the services or the command to start them."""
-    workspace = session.workspace.folder
-    lines = []
-    files = {"report": PAGE} if session.config.output.tables else {"results": ""}
-    for title, name in {**files, **outcome.conclusion.main_files}.items():
-        if (session.folder / name).exists():
-            lines.append(f"{title:<12} {_short(session.folder / name)}")
-    pages: dict[str, str | None] = {}
-    if session.config.tracking.kind != "off":
-        is_local = session.config.tracking.kind == "mlflow_local"
-        server = address_of(workspace, MLFLOW)
-        named = session.config.tracking.uri or os.environ.get("MLFLOW_TRACKING_URI", "")
-        pages["MLflow"] = server if is_local else without_logins(named)
-        if pages["MLflow"]:
-            with suppress(ServiceUnavailable):
-                links = mlflow_links(session.folder.name, workspace)
-                pages["MLflow"] = links.get(ALL_POINTS, pages["MLflow"])
-    if session.config.orchestrator.kind == "prefect":
-        from prefect.settings import get_current_settings
-
-        url = os.environ.get("PREFECT_UI_URL") or get_current_settings().api.url
-        pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
-    lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
-    if None in pages.values():
-        lines.append(f"web UIs      {_command(session, 'up')}")
-    return "\n".join(lines)
-
-
-def _command(session: Session, *arguments: str) -> str:
-    """Return a command on this workspace that works in the user's shell."""
-    program = Path(sys.executable).parent / "quorumlab"
-    on_path = shutil.which("quorumlab")
-    is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
-    if session.workspace.folder != workspace_folder():
-        arguments += ("--workspace", _short(session.workspace.folder))
-    return shlex.join(["quorumlab" if is_on_path else _short(program), *arguments])
-
-
-def _short(path: Path) -> str:
-    """Return a path relative to the current folder, if it is inside it."""
-    here = Path.cwd()
-    return str(path.relative_to(here) if path.is_relative_to(here) else path)

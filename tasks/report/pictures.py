@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.charts.drawing import start_engine
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.tasks.helpers import Helpers
+from quorumlab.tasks.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
     from quorumlab.sim_core.charts.gallery import Gallery, Section
@@ -28,7 +28,7 @@ def prepare_drawing() -> None:
     start_engine()
 
 
-DRAWERS = Helpers(prepare_drawing, most=3)
+DRAWERS = PreparedPool(prepare_drawing, most=3)
 """Each takes most of a second to start its engine, and the command cannot keep more of them busy."""
 
 

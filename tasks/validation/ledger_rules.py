@@ -24,7 +24,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.tasks.helpers import Helpers
+from quorumlab.tasks.prepared_pool import PreparedPool
 from quorumlab.tasks.validation.library import (
     batches_of_frames,
     error_of,
@@ -36,7 +36,7 @@ from quorumlab.tasks.validation.suites import Judged, Total, suite_result
 
 ADDRESS = "QUORUMLAB_LEDGER"
 """Placeholder for the database URL, so that Great Expectations never shows its password."""
-VALIDATOR = Helpers(import_library)
+VALIDATOR = PreparedPool(import_library)
 """A command starts it early, so that the library's import delays neither the runs nor the answer."""
 
 

@@ -254,7 +254,7 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
 
     The interval combines the exact intervals of the two shares (Zou and Donner 2008).
     """
-    from scipy import stats
+    from scipy.special import bdtr  # the import of scipy.stats would delay the answer by a second
 
     n, m = found.n, found.n_baseline
     if found.is_paired:
@@ -263,8 +263,10 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
             int((values > baseline).sum()),
             int((values < baseline).sum()),
         )
-        p = float(stats.binomtest(k, k + j).pvalue) if k + j else 1.0
+        p = min(1.0, 2 * float(bdtr(min(k, j), k + j, 0.5))) if k + j else 1.0
     else:
+        from scipy import stats
+
         method, k, j = Method.FISHER, int(values.sum()), int(baseline.sum())
         p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
     (low, high), (other_low, other_high) = share_interval(k, n, alpha), share_interval(j, m, alpha)

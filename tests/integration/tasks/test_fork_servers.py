@@ -40,7 +40,7 @@ import json, os, signal, sqlite3, threading, time
 import psutil
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.fork_servers import allow_forks, importing_for_children
-from quorumlab.tasks.helpers import Helpers
+from quorumlab.tasks.prepared_pool import PreparedPool
 
 def keep_server():
     with importing_for_children():
@@ -127,7 +127,7 @@ def test_helper_does_the_work_and_the_command_does_it_after_a_kill(tmp_path):
         """
         keep_server()
         import child
-        helpers = Helpers(child.pid)
+        helpers = PreparedPool(child.pid)
         helpers.start()
         helper = helpers.call(child.pid)
         try:

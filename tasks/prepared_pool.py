@@ -3,12 +3,13 @@
 Great Expectations takes seconds to import, and vl-convert holds the interpreter's lock while it draws.
 In the command's own process, either would stall the scheduler, and then the answer. So:
 
-    DRAWING = Helpers(start_engine, most=4)
+    DRAWING = PreparedPool(start_engine, most=4)
     DRAWING.start()                          # early: each helper calls `start_engine`
     png = DRAWING.call(as_png, svg)          # later: a free helper does the work
 
-Helpers exist only where they can be forks. A new interpreter would import more than it saves, and a
-notebook keeps its imports for the next call anyway. Without a helper, `call` does the work itself.
+Such a process is a *helper*. Helpers exist only where they can be forks. A new interpreter would
+import more than it saves, and a notebook keeps its imports for the next call anyway.
+Without a helper, `call` does the work itself.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ P = ParamSpec("P")
 Result = TypeVar("Result")
 
 
-class Helpers:
+class PreparedPool:
     """A few processes that are prepared in the same way. They end with the command."""
 
     def __init__(self, prepare: Callable[[], object], most: int = 1) -> None:
