@@ -109,6 +109,7 @@ nav:
       - guides/tables.md
       - guides/analyse.md
       - guides/uncertainty.md
+      - guides/interventions.md
       - guides/calibrate.md
       - guides/archive.md
       - guides/python.md

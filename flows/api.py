@@ -51,6 +51,7 @@ def run(
     points: Mapping[str, Sequence[str]] | None = None,
     model: ModelArgument = None,
     parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    intervention: Mapping[str, Any] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
     name: str | None = None,
@@ -70,6 +71,9 @@ def run(
         parameters: The model's arguments by name. A list, a range or a one-dimensional array is
             swept. A data frame has a row for each point. With this argument, `pd.DataFrame(results)`
             works as after Mesa's `batch_run`; `results.to_frame()` always does.
+        intervention: A change in mid-run, such as `{"step": 400, "tax": [0, 0.01]}`. The other names
+            are attributes of the model, or the arguments of the function under `"apply"`. Lists are
+            swept, and the steps before the change are simulated once for each seed.
         replicates: Runs of each point.
         steps: Steps of each run.
         name: Name of the experiment; by default one that is made from its settings.
@@ -94,7 +98,9 @@ def run(
         [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
-    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    arguments = Arguments(
+        overrides, model, parameters, settings, workspace, orchestrator, intervention
+    )
     for label, own in (points or {}).items():
         if isinstance(own, str):
             raise ConfigurationError(
@@ -124,6 +130,7 @@ def optimise(
     constraints: Sequence[str] | None = None,
     model: ModelArgument = None,
     parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    intervention: Mapping[str, Any] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
     name: str | None = None,
@@ -142,6 +149,7 @@ def optimise(
         constraints: Bounds on means, such as `["cost <= 100"]`.
         model: As in `run`.
         parameters: Those that stay fixed, as in `run`.
+        intervention: What stays fixed of it, as in `run`. Its factors are `"intervention.NAME"`.
         replicates: As in `run`.
         steps: As in `run`.
         name: As in `run`.
@@ -162,7 +170,9 @@ def optimise(
         [3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
-    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    arguments = Arguments(
+        overrides, model, parameters, settings, workspace, orchestrator, intervention
+    )
     factors = arguments.full_keys(factors)
     with arguments:
         words, fixed = arguments.for_search(factors)
@@ -182,6 +192,7 @@ def calibrate(
     runs: int | None = None,
     model: ModelArgument = None,
     parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    intervention: Mapping[str, Any] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
     name: str | None = None,
@@ -199,6 +210,7 @@ def calibrate(
         runs: How many runs to spend. More continue an earlier calibration.
         model: As in `run`.
         parameters: Those that stay fixed, as in `run`.
+        intervention: What stays fixed of it, as in `run`. Its factors are `"intervention.NAME"`.
         replicates: As in `run`.
         steps: As in `run`.
         name: As in `run`.
@@ -224,7 +236,9 @@ def calibrate(
         2
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
-    arguments = Arguments(overrides, model, parameters, settings, workspace, orchestrator)
+    arguments = Arguments(
+        overrides, model, parameters, settings, workspace, orchestrator, intervention
+    )
     factors = arguments.full_keys(factors)
     with arguments, TemporaryFolder() as folder:
         words, fixed = arguments.for_search(factors)

@@ -14,6 +14,7 @@ from pydantic import BaseModel, Field
 from quorumlab.flows.config.overrides import as_name, override_value
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.registered import (
+    OF_VALUES,
     TABLES,
     Registration,
     is_word,
@@ -86,7 +87,7 @@ def model_form(model: str) -> Flow[..., None]:
 
 
 def _fields(model: Registration) -> dict[str, FormField]:
-    """Return the fields by name: the model's parameters, then the size of the experiment."""
+    """Return the fields by name: the model's parameters, its intervention, then the size of the experiment."""
     fields: dict[str, FormField] = {}
     for key, default in _flat(model.parameters, model.choices):
         name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
@@ -95,6 +96,13 @@ def _fields(model: Registration) -> dict[str, FormField]:
         own = model.descriptions.get(key, "")
         text = f"{own and as_sentence(for_markdown(own))} {f'Sets {key}.' * (name != key)}".strip()
         fields[name] = _parameter_field(model, key, default, text)
+    change = model.of_intervention()
+    for key, default in _flat(change.parameters, change.choices):
+        name = f"intervention_{as_name(key).replace('-', '_').replace('.', '_')}"
+        while name in fields:
+            name = f"experiment_{name}"
+        text = change.descriptions.get(key, f"Sets intervention.{key}.")
+        fields[name] = _parameter_field(change, key, default, text)
     section, steps = model.config.experiment, model.config.simulation.steps
     general = [
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
@@ -144,7 +152,7 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
     if any(isinstance(each, list | dict) for each in (default, *choices)):
         text = f"{text} Each item is one whole value.".strip()
         return FormField(
-            f"parameters.{key}",
+            f"{model.prefix}{key}",
             Annotated[list[list[Any] | dict[str, Any] | None], MANY],
             [default],
             text,
@@ -153,8 +161,8 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
     if choices or (isinstance(default, str) and (is_code or not is_word(default))):
         one = literal[tuple(each for each in (default, *choices) if each is not None)]
         if {*choices} <= {default}:
-            text = f"{text} To offer other values, list them under choices.{key} in the model's file.".strip()
-            return FormField(f"parameters.{key}", one, default, text)
+            text = f"{text} To offer other values, list them under choices.{model.prefix.removeprefix('parameters.')}{key} in the model's file.".strip()
+            return FormField(f"{model.prefix}{key}", one, default, text)
     else:
         kind = type(default).__name__
         if default is None or (kind == "int" and model.types.get(key) == "float"):
@@ -162,9 +170,9 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
         one = int | float | bool if is_code else TYPES.get(kind, one)
     annotation = one | Annotated[list[one], MANY]
     if key in model.needed:
-        return FormField(f"parameters.{key}", annotation, inspect.Parameter.empty, text)
+        return FormField(f"{model.prefix}{key}", annotation, inspect.Parameter.empty, text)
     return FormField(
-        f"parameters.{key}", annotation | None if default is None else annotation, default, text
+        f"{model.prefix}{key}", annotation | None if default is None else annotation, default, text
     )
 
 
@@ -179,7 +187,7 @@ def _overrides(
             yield f"{field.key}={override_value(value or None)}"
             continue
         values = value if isinstance(value, list) else [value]
-        if field.key.startswith("parameters."):
+        if field.key.partition(".")[0] in OF_VALUES:
             for each in values:
-                model.check(field.key.removeprefix("parameters."), each)
+                model.check_key(field.key, each)
         yield f"{field.key}={','.join(map(override_value, values))}"

@@ -16,7 +16,9 @@ from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.load_results import chosen_workspace
 from quorumlab.flows.notebook.kernel import is_in_cells
+from quorumlab.flows.notebook.model_file import POLICIES
 from quorumlab.flows.notebook.ways import Place, way_to_the_runs
+from quorumlab.flows.plain_intervention import InterventionArgument
 from quorumlab.flows.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
@@ -50,6 +52,7 @@ class Arguments:
     """The arguments that `KEYS` names."""
     workspace: Path | str | None
     orchestrator: str | None
+    intervention: Any = None
     warnings: list[str] = field(default_factory=list)
     _files: ExitStack = field(default_factory=ExitStack)
 
@@ -71,6 +74,9 @@ class Arguments:
         if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
             return factors
         own = {*ExternalExperiment.model_fields, *groups()}
+        keys = [*map(key_of, self.overrides), *map(str, factors)]
+        if self.intervention is None and "intervention.step" not in keys:
+            own.remove("intervention")  # a model may have a parameter of that name
         found = {
             key if str(key).split(".")[0] in own else f"parameters.{key}": factor
             for key, factor in factors.items()
@@ -101,8 +107,10 @@ class Arguments:
                     f"{name} gets the whole {type(value).__name__}. To sweep it, pass a list."
                 )
         rows = parameters.rows(is_exact=callable(self.model))
-        _expect_once([*words, *rows[0]], [*self.overrides, *others])
-        of_model = self._model_overrides(parameters)
+        change = InterventionArgument(self.intervention)
+        _expect_once([*words, *rows[0], *change.given_keys()], [*self.overrides, *others])
+        of_model, places = self._model_overrides(parameters, change.from_cells())
+        rows = [[*row, *more] for row in rows for more in change.rows(places)]
         is_edited_often = self.settings["name"] is not None and is_in_cells()
         if is_edited_often or self._had_infinity_as_text(parameters):
             words.append("experiment.keep_old=true")
@@ -118,7 +126,8 @@ class Arguments:
         words, (row, *more) = self.resolved(map(str, factors or ()))
         if more:
             raise ConfigurationError(
-                "parameters: expected one value for each. Put what varies into factors"
+                f"{'parameters' if self.intervention is None else 'parameters and intervention'}: "
+                "expected one value for each. Put what varies into factors"
             )
         return words, row
 
@@ -134,19 +143,26 @@ class Arguments:
             return []
         return [f"workspace={chosen_workspace(self.workspace)}"]
 
-    def _model_overrides(self, parameters: Parameters) -> list[str]:
-        """Return the overrides that name the model, and what makes objects of stored texts."""
+    def _model_overrides(
+        self, parameters: Parameters, policies: Mapping[str, object]
+    ) -> tuple[list[str], dict[str, str]]:
+        """Return the overrides that name the model, and what makes objects of stored texts.
+
+        `policies` are functions from cells, by their labels. Their places are returned too.
+        """
         makers = dict.fromkeys(parameters.literals, LITERAL)
         _expect_python(self.model, [*makers, *parameters.choices])
         given = [] if parameters.is_table else (self.parameters or {}).values()
         passed = [v for each in given for v in (each, *(each if type(each) is list else ()))]
-        way = way_to_the_runs(self.model, parameters.choices, passed, self._place(), self._files)
+        choices: dict[str, Mapping[str, object]] = dict(parameters.choices)
+        if policies:
+            choices[POLICIES] = policies
+        way = way_to_the_runs(self.model, choices, passed, self._place(), self._files)
         self.warnings += way.warnings
         makers |= way.lookups
-        return [
-            *way.overrides,
-            *(f"classes.{name}={override_value(at)}" for name, at in makers.items()),
-        ]
+        places = {label: makers.pop(f"{POLICIES} {label}") for label in policies}
+        classes = [f"classes.{name}={override_value(at)}" for name, at in makers.items()]
+        return [*way.overrides, *classes], places
 
     def _had_infinity_as_text(self, parameters: Parameters) -> bool:
         """Return whether release 0.5.0 has stored this experiment with labels in place of its numbers.
@@ -182,7 +198,8 @@ def _expect_once(own: Sequence[str], others: Sequence[str]) -> None:
     for position, word in enumerate(own):
         for other in (*own[:position], *others):
             if overlap([key := key_of(word)], [key_of(other)]):
-                argument = next((name for name in KEYS if KEYS[name] == key), "parameters")
+                argument = next((name for name in KEYS if KEYS[name] == key), key.split(".")[0])
+                argument = argument if argument in (*KEYS, "intervention") else "parameters"
                 raise ConfigurationError(
                     f'{key} is given twice: in {argument}=..., and as "{shortened(other)}". Remove one'
                 )

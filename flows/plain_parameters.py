@@ -57,7 +57,7 @@ class Parameters:
                 raise ConfigurationError(f"parameters: {name!r} is no name, or is given twice")
         if is_table:
             _expect_full(given)
-        return cls({name: _values_of(name, each) for name, each in given.items()}, is_table)
+        return cls({name: values_of(name, each) for name, each in given.items()}, is_table)
 
     def take_seeds(self) -> tuple[str, list[int]] | None:
         """Remove a parameter that lists seeds, as in a call of `batch_run`. Return its name and them."""
@@ -73,7 +73,7 @@ class Parameters:
 
         Unless `is_exact`, lists and dictionaries get the types of their defaults, as on the command line.
         """
-        if all(map(_is_scalar if is_exact and "." not in name else _is_json, values)):
+        if all(map(_is_scalar if is_exact and "." not in name else is_json, values)):
             return [value | {REPLACE: True} if type(value) is dict else value for value in values]
         if all(_is_literal(value) and len(repr(value)) <= MAX_LITERAL for value in values):
             self.literals.append(name)
@@ -84,7 +84,7 @@ class Parameters:
                 "If the model allows it, use None for no value, or math.inf for no limit"
             )
             print(f"quorumlab: warning: {text}", file=sys.stderr)
-        labels = _labels_of(values)
+        labels = labels_of(values)
         self.choices[name] = dict(zip(labels, values, strict=True))
         return labels
 
@@ -112,7 +112,8 @@ class Parameters:
         return list(map(list, counts))
 
 
-def _values_of(name: str, given: Any) -> list[Any]:
+def values_of(name: str, given: Any) -> list[Any]:
+    """Return the values that are swept, or the only one in a list."""
     is_sweep = isinstance(given, list | range | Iterator | KeysView | ValuesView)
     is_sweep = is_sweep or getattr(given, "ndim", None) == 1
     values = itertools.islice(given if is_sweep else [given], MAX_COMBINATIONS + 1)
@@ -146,10 +147,11 @@ def _is_scalar(value: Any) -> bool:
     return type(value) in SCALARS and (type(value) is not float or not math.isnan(value))
 
 
-def _is_json(value: Any) -> bool:
+def is_json(value: Any) -> bool:
+    """Return whether a configuration can hold a value as it is."""
     if type(value) is dict:
-        return all(type(key) is str and _is_json(part) for key, part in value.items())
-    return all(map(_is_json, value)) if type(value) is list else _is_scalar(value)
+        return all(type(key) is str and is_json(part) for key, part in value.items())
+    return all(map(is_json, value)) if type(value) is list else _is_scalar(value)
 
 
 def _is_literal(value: Any) -> bool:
@@ -158,7 +160,7 @@ def _is_literal(value: Any) -> bool:
     return all(map(_is_literal, value)) if type(value) in (list, tuple) else _is_scalar(value)
 
 
-def _labels_of(values: Sequence[Any]) -> list[str]:
+def labels_of(values: Sequence[Any]) -> list[str]:
     """Return a name for each value. Different values of one name are numbered."""
     groups: dict[str, list[Any]] = {}
     places = []

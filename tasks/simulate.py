@@ -29,6 +29,7 @@ from quorumlab.tasks.execution.deliver_outputs import deliver_pending, deliverin
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
+from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
@@ -186,6 +187,8 @@ class _Dispatcher:
                 self._isolation,
                 self._failures,
             )
+            if waiting.has_warm_ups:
+                context.warm_ups = WarmUps(session, points[0][0].model)
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
         self._queue = writer.counts
@@ -209,8 +212,13 @@ class _Dispatcher:
         )
         context.unfinished.show(context.workload.activity())
         try:
-            while waiting or running or context.shared or context.returned:
+            while waiting or running or context.shared or context.returned or waiting.holds_runs:
                 waiting.add([context.returned.popleft() for _ in range(len(context.returned))])
+                waiting.release(
+                    [context.warmed_up.popleft() for _ in range(len(context.warmed_up))]
+                )
+                if not waiting and not running:  # other commands have taken the leaders
+                    waiting.release()
                 if context.shared and not waiting:
                     waiting.add(context.shared.look())
                 if early_failure is not None and context.shared.last_finished:
@@ -236,6 +244,7 @@ class _Dispatcher:
                     batches.pop(future).specs = ()  # Prefect keeps the batch until the flow ends
                     done = _result_of(future)
                     self._executions |= done
+                    waiting.release(done)  # also if a run has stored no warm-up
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session, self._asked_before)

@@ -111,6 +111,9 @@ def _given(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, object]]:
     parameters = settings.get("parameters", {})
     if fixed := {k: value for k, value in parameters.items() if f"parameters.{k}" not in drawn}:
         yield "parameters", _in_words(fixed)
+    change = settings.get("intervention", {}) if "parameters" in settings else {}
+    if fixed := {k: value for k, value in change.items() if f"intervention.{k}" not in drawn}:
+        yield "change", _in_words(fixed)
     if drawn:
         yield "drawn", _in_words(drawn)
     yield "seed", SingleSeed.of(model_of(row)).received_seed(settings, row.seed, row.replicate)

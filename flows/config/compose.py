@@ -28,7 +28,13 @@ from quorumlab.flows.config.overrides import as_name, for_hydra, override_value,
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.tables import with_reading_of_scenarios, with_table_of_draws
-from quorumlab.flows.config.values import checked_points, in_point, load_values, read_values
+from quorumlab.flows.config.values import (
+    checked_points,
+    in_point,
+    load_values,
+    note_policies,
+    read_values,
+)
 from quorumlab.flows.config.variables import check_variables
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
@@ -37,6 +43,7 @@ from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.models.external.intervention import APPLY_KEY
 from quorumlab.sim_core.models.external.variables import ENV_SET
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
@@ -77,6 +84,7 @@ def compose_experiment(
         common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
         common += [word for word in given[0] if all(word in row for row in given)]
         sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
+        note_policies(itertools.chain(*sweeps, *(points or {}).values()))
         if preview is not None:
             with explained(overrides):
                 preview({**unresolved(config_name, sweeps[0]).values, **workspace})
@@ -344,7 +352,7 @@ def _shorten_paths(overrides: set[str]) -> dict[str, str]:
     parts: dict[str, dict[str, list[str]]] = {}
     for word in overrides:
         key, _, value = word.partition("=")
-        if "/" in value and not is_choice(word):
+        if "/" in value and not is_choice(word) and key != APPLY_KEY:
             parts.setdefault(key, {})[word] = re.split(r"/|\.(?=[a-z])", value.strip("'\""))
     short = {}
     for key, paths in parts.items():
@@ -369,6 +377,8 @@ def _short(override: str, change_section: str | None = None) -> str:
     group, _, package = key.partition("@")
     if re.match(r"[\['\" ]*-([\d.]|inf)", value):  # a label cannot begin with a hyphen
         clean = f"-{clean}" if "." in group else f"minus-{clean}"
+    if key == APPLY_KEY and ":" in value:
+        return f"then-{as_name(clean.rpartition('-')[2])}"
     section, _, below = (package or group).partition(".")
     is_later = section == change_section and below not in ("", "step")
     if is_later and clean.startswith("kind-"):  # a section given as a mapping

@@ -60,7 +60,7 @@ def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
     texts = settings.get(INTERPOLATIONS, {}).get("texts", {})
     early = {"simulation.steps"}
     if settings["model"] == "external":  # these decide how the model is loaded and called
-        early = _sections_of("external") - {"parameters"}
+        early = _sections_of("external") - {"parameters", "intervention"}
     for follower, text in following(texts, [key]).items():
         start = f"{follower} is {text}"
         if overlap([follower], early):

@@ -46,7 +46,7 @@ PLAIN = re.compile(
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|intervention|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set)(\.|=\{)"
 )
 _times: dict[object, str] = {}

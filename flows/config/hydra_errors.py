@@ -88,7 +88,11 @@ def _for_own_model(overrides: Sequence[str], key: str = "") -> str:
 
 
 def _text_of(error: Exception) -> str:
-    return " ".join(str(error).split()).replace("++parameters.", "parameters.")
+    return (
+        " ".join(str(error).split())
+        .replace("++parameters.", "parameters.")
+        .replace("++intervention.", "intervention.")
+    )
 
 
 def _describe_hydra(error: Exception) -> str:

@@ -29,8 +29,11 @@ from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.models.external.intervention import SECTION, STEP
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.versions.store import version_of
@@ -40,6 +43,7 @@ WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
 """The text that a form may give to a parameter without choices."""
 FROM_FORMS = {
     "parameters",
+    "intervention",
     "simulation",
     "checkpoints",
     "resources",
@@ -52,6 +56,8 @@ FROM_FORMS = {
     "workspace",
 }
 """Other settings of a model name code or files. Version, binding and workspace are checked apart."""
+OF_VALUES = ("parameters", SECTION)
+"""The sections with the model's own names."""
 TABLES = "uncertainty.table"
 """Under `choices`, it lists tables of draws."""
 FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried"}
@@ -78,6 +84,53 @@ class Registration:
     descriptions: Mapping[str, str] = field(default_factory=dict)
     """What the model's docstrings say of its parameters."""
 
+    prefix: str = "parameters."
+    """What the names of its parameters stand behind in a key."""
+
+    def of_intervention(self) -> Registration:
+        """Return the model with the names of its declared intervention in place of its parameters.
+
+        So a form treats both alike. It cannot add a name, since an attribute may hold a path or a command.
+        """
+        section: dict[str, Any] = {}
+        if isinstance(self.config, ExternalSettings):
+            section = self.config.intervention
+        prefix = f"{SECTION}."
+        choices = {
+            k.removeprefix(prefix): v for k, v in self.choices.items() if k.startswith(prefix)
+        }
+        types = {name: "float" for name, value in leaves(dict(section)) if type(value) is int}
+        descriptions = {STEP: "The first step with the change. The steps before it are shared."}
+        return Registration(
+            self.config,
+            section,
+            choices,
+            needed=(),
+            types=types | {STEP: "int"},
+            in_templates=(APPLY,),  # it names code
+            descriptions=descriptions,
+            prefix=prefix,
+        )
+
+    def check_key(self, key: str, value: Any) -> None:
+        """Check the value that a form gives to `parameters.NAME` or to `intervention.NAME`.
+
+        Raises:
+            ConfigurationError: as `check`, or the model's file does not have that name of the intervention.
+        """
+        section, _, name = key.partition(".")
+        if section != SECTION:
+            self.check(name, value)
+            return
+        own = self.of_intervention()
+        for path, _ in assignments({name: value}):
+            if part_at(own.parameters, path) is ABSENT:
+                raise ConfigurationError(
+                    "a form cannot set this. To allow it, give it a value in the model's file in conf/model",
+                    key=f"{SECTION}.{path}",
+                )
+        own.check(name, value)
+
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
 
@@ -85,6 +138,7 @@ class Registration:
             ConfigurationError: it is not among the parameter's choices, or may name a file.
         """
         defaults = dict(leaves(dict(self.parameters)))
+        listed_under = "" if self.prefix == "parameters." else self.prefix
         if value in self.choices.get(name, ()):
             return
         for key, part in leaves(value, name):
@@ -94,9 +148,9 @@ class Registration:
             is_text = isinstance(part, str) and (is_code or not is_word(part))
             if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
                 raise ConfigurationError(
-                    f"parameters.{key}={shown(part)}: a form cannot choose this value. To allow it, list "
-                    f"it under choices.{key} in the model's file in conf/model",
-                    subjects=(f"parameters.{key}",),
+                    f"{self.prefix}{key}={shown(part)}: a form cannot choose this value. To allow it, list "
+                    f"it under choices.{listed_under}{key} in the model's file in conf/model",
+                    subjects=(f"{self.prefix}{key}",),
                 )
 
 
@@ -143,7 +197,13 @@ def registration(overrides: Sequence[str]) -> Registration:
                 key="choices",
             )
         tables = [str(name) for name in choices.pop(TABLES, ())]
-        expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
+        change = (
+            dict(leaves(values[SECTION], SECTION))
+            if values.get("program") and SECTION in values
+            else {}
+        )
+        known = list(parameters | dict(leaves(parameters)) | change)
+        expect_known("parameter", choices, known, "choices")
         config = experiment_config(values)
         found: dict[str, Any] = {}
         docstrings: list[str] = []
@@ -235,22 +295,22 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
         return (
             "frozen: a form runs today's version of a model. Take it from quorumlab run --cfg job"
         )
-    given = list(settings["parameters"].items())
+    given = [(f"{at}.{k}", v) for at in OF_VALUES for k, v in settings.get(at, {}).items()]
     for key, factor in (search["factors"] or {}).items():
         section, _, name = key.partition(".")
-        if section != "parameters" or not name or search["choices"]:
+        if section not in OF_VALUES or not name or search["choices"]:
             return f"optimise.factors: {shown(key)} is chosen on the command line only"
-        given += [(name, value) for _, value in leaves(factor) if isinstance(value, str)]
+        given += [(key, value) for _, value in leaves(factor) if isinstance(value, str)]
     uncertain = validated(UncertaintyConfig, settings["uncertainty"])
     priors = validated(CalibrateConfig, settings["calibrate"]).factors
     for key, factor in (uncertain.factors | uncertain.columns() | priors).items():
         section, _, name = key.partition(".")
-        if section != "parameters" or not name:
+        if section not in OF_VALUES or not name:
             return f"{'calibrate' if key in priors else 'uncertainty'}: {shown(key)} is drawn on the command line only"
-        given += [(name, value) for value in (factor if isinstance(factor, list) else [0.5])]
+        given += [(key, value) for value in (factor if isinstance(factor, list) else [0.5])]
     try:
-        for name, value in given:
-            model.check(name, value)
+        for key, value in given:
+            model.check_key(key, value)
     except ConfigurationError as error:
         return str(error)
     if not _has_own_binding(settings):

@@ -69,6 +69,11 @@ def keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[
         if not (found := matches(name, known)):
             if name.rpartition(".")[2].lower() in SEED_NAMES:
                 raise ConfigurationError(SET_PER_REPLICATE, key=f"{place}, column {shown(name)}")
+            if name.startswith("intervention."):
+                raise ConfigurationError(
+                    f"give it a value for empty cells too: {name}=VALUE",
+                    key=f"{place}, column {shown(name)}",
+                )
             expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
         if len(found) > 1 or found[0] in keys.values():
             raise ConfigurationError(

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+import sys
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -15,7 +16,7 @@ from omegaconf.errors import OmegaConfBaseException
 from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
-from quorumlab.flows.config.derived_values import interpolations_in
+from quorumlab.flows.config.derived_values import interpolations_in, texts_in
 from quorumlab.flows.config.given import Given, set_key
 from quorumlab.flows.config.hydra_config import (
     composed,
@@ -31,8 +32,10 @@ from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
-from quorumlab.sim_core.runs.derived import INTERPOLATIONS
+from quorumlab.sim_core.models.external.intervention import APPLY_KEY, SECTION, note_functions
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within, sources_in
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
@@ -44,10 +47,17 @@ def load_values(
     """Return a configuration as plain values that its model has completed, and the study's points."""
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # for forms
+    note_policies(word for own in study.values() for word in own)
     values = Preparation.of(load_model(values["model"])).complete(values)
     resolve = partial(composed, config_name, overrides)
     texts = unresolved(config_name, overrides).values
     return values | interpolations_in(values["model"], texts, resolve), study
+
+
+def note_policies(overrides: Iterable[str]) -> None:
+    """Make the functions that overrides give to `intervention.apply` part of every point's version."""
+    pairs = (word.lstrip("+").partition("=") for word in overrides)
+    note_functions(value.strip("'\"") for key, _, value in pairs if key == APPLY_KEY)
 
 
 def read_values(
@@ -117,6 +127,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
         )
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
     known.remove(INTERPOLATIONS)  # users cannot set it
+    if values["model"] == "external" and SECTION in values:
+        _drop_variable_named_intervention(values, config_name, overrides)
     for key in [key for key in values if key not in known]:
         texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
         if key == "hydra" or re.search(
@@ -135,6 +147,31 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             )
         elif files_read():
             expect_known("key", [key], known, key)
+
+
+def _drop_variable_named_intervention(
+    values: dict[str, Any], config_name: str, overrides: Sequence[str]
+) -> None:
+    """Up to 0.5.0, `intervention` was free as a name for a user's own variable. It still is, if used so."""
+    texts = texts_in(unresolved(config_name, overrides).values)
+    users = [
+        key
+        for key, text in texts.items()
+        if not is_within(key, [SECTION])
+        and any(is_within(s, [SECTION]) for s in sources_in(key, text))
+    ]
+    if not users:
+        return
+    section = values.pop(SECTION)
+    if isinstance(section, dict) and "step" in section:
+        text = (
+            f"{users[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and sets no "
+            "attribute in mid-run. To end this warning, rename the variable. For an intervention, "
+            f"let it refer to {users[0]} instead"
+        )
+        current_planning_cache().once(
+            text, partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+        )
 
 
 def checked_points(study: Any) -> dict[str, list[str]]:

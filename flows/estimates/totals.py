@@ -21,7 +21,7 @@ from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.methods.base import POINT_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, shared_steps
+from quorumlab.sim_core.runs.batch import may_share_steps, prefix_groups, shared_steps
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.tasks.execution.capacity import n_workers
@@ -126,11 +126,11 @@ def _points_of(runs: PlannedRuns) -> NDArray[np.int64]:
 
 def _unshared(runs: PlannedRuns) -> NDArray[np.float64]:
     """Return the share `[n_runs]` of each run's steps that it does not take over from another."""
-    if not may_share_steps([own.pattern for own in runs.by_point]):
+    if not may_share_steps([own[0] for own in runs.by_point]):
         return np.ones(len(runs))
     shares = {
-        spec.run_key: 1 - shared_steps(spec) / spec.steps
-        for group in prefix_batches([run.spec for run in runs])
+        spec.run_key: 1 - shared_steps(spec.resolved()) / spec.steps
+        for group in prefix_groups([run.spec for run in runs])
         for spec in group[1:]
     }
     return np.array([shares.get(key, 1.0) for key in runs.run_keys()])

@@ -48,6 +48,8 @@ from quorumlab.sim_core.versions.freeze import FROM_CELLS
 
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""
+POLICIES = "intervention.apply"
+"""Among the choices, the functions of an intervention. The lookup of each is its own `FILE.py:NAME`."""
 
 
 @dataclass(frozen=True)
@@ -166,7 +168,16 @@ def _drafted(
         set_up.write(writer)
     with refusing(f"model={path.stem.removesuffix(OF_CELLS)}"):
         name = "" if model is None else writer.expression(model)
+    for label, function in choices.get(POLICIES, {}).items():
+        with refusing(f"the intervention {label}"):
+            own = writer.expression(function)
+            if not own.isidentifier():
+                code, own = own, draft.new_name(label if label.isidentifier() else "policy")
+                writer.add(f"{own} = {code}")
+        lookups[f"{POLICIES} {label}"] = f"{path}:{own}"
     for parameter, values in choices.items():
+        if parameter == POLICIES:
+            continue
         with refusing(f"the parameter {parameter}"):
             lookup = draft.new_name(f"{parameter}_called")
             table = writer.expression({k: writer.as_it_is(values[k]) for k in sorted(values)})

@@ -45,7 +45,7 @@ def _given(settings: Mapping[str, Any]) -> dict[str, str]:
     """Return what a model is given, with each value as it is typed."""
     sections = {
         key: value_at(settings, key) or {}
-        for key in ("parameters", "classes", "simulation", "collect", ENV_SET)
+        for key in ("parameters", "intervention", "classes", "simulation", "collect", ENV_SET)
     }
     return {
         f"{key}.{name}": override_value(value)

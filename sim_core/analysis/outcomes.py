@@ -288,6 +288,8 @@ class _Chooser:
 
     def notes(self, outcomes: Sequence[Outcome]) -> Iterator[str]:
         """Yield what a reader must know to understand the outcomes."""
+        if start := self.series.start:
+            yield f"The answer is about the steps from {start:,} on, after the warm-up."
         late = (o for o in outcomes if o.statistic == Statistic.MEAN and o.name.endswith("])"))
         if any(self.series.have_unequal_lengths(each.metric) for each in late):
             yield "A run that has ended counts with its final value in the mean of later steps."

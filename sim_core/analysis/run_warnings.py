@@ -7,6 +7,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.interventions import intervention_doubts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.plain_warnings import as_doubts
 from quorumlab.sim_core.errors import as_sentence
@@ -39,7 +40,7 @@ def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[
     if _vary_without_a_seed(records):
         text = "The model gets no seed, so its runs cannot be repeated"
         found.append(Doubt("no-seed", text, advice=_seed_advice(records)))
-    return [*found, *limitations(records, is_exact=is_exact)]
+    return [*found, *intervention_doubts(records), *limitations(records, is_exact=is_exact)]
 
 
 def last_value_doubts(records: Sequence[RunRecord]) -> list[Doubt]:

@@ -12,6 +12,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.courses import Course, course_of
 from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.interventions import first_change
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
 from quorumlab.sim_core.analysis.units import converted_series
@@ -199,7 +200,10 @@ def _evaluate(
 
 
 def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs, some with the course of each metric that is the last value of a series."""
+    """Return the runs, some with the course of each metric that is the last value of a series.
+
+    In a study of interventions, courses begin with the first of them: the warm-up is no result.
+    """
     ended = [record for record in records if record.metrics]
     if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
         return list(records)
@@ -213,12 +217,13 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     if not names:
         return list(records)
     courses: dict[int, dict[str, Course]] = {}
-    others, with_steps = set[str](), set[str]()
+    others, with_steps, start = set[str](), set[str](), first_change(ended)
     for record, series in series_of(ledger, sample, set(names.values())):
         own = courses[record.number] = {}
         for name, key in names.items():
             values = series.get(key, np.empty(0))
-            if course := course_of(values):
+            after_change = np.where(np.arange(len(values)) < start, np.nan, values)
+            if course := course_of(after_change):
                 own[name] = course
                 with_steps.update([name] if course.last_step > course.first_step else [])
                 others.update([] if _ends_with(record, name, values) else [name])

@@ -2,6 +2,8 @@
 
 The runs vote. If a quarter of them break out, for example, the peak is an outcome for all. So the
 proposal is the same whichever point a run belongs to.
+
+In a study of interventions, the courses begin with the first intervention, and so does every window.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.analysis.courses import FEWEST_VALUES, Course, Pattern
+from quorumlab.sim_core.analysis.interventions import first_change
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.metrics.expressions import LENGTH, MAX_STEP
 from quorumlab.sim_core.metrics.outcomes import Outcome, Statistic
@@ -26,7 +29,6 @@ STAYS_AWAY = 0.05
 """After a pulse or a dip, the level matters too if this share of the way back is left."""
 MOST_OF_IT = 0.75
 """Runs have a common second half if most of them cover this share of the longest."""
-WHOLE_RUN = "", "the whole run"
 
 
 class Proposal(NamedTuple):
@@ -49,6 +51,11 @@ class Proposer:
         self._has_changes = any(
             course.pattern != Pattern.CONSTANT for own in self.courses.values() for course in own
         )
+        self.start = first_change(runs)
+        self._whole = "", "the whole run"
+        """All that the courses cover, as a slice and in words."""
+        if self.start:
+            self._whole = f"[{self.start}:]", f"the steps from {self.start:,} on"
         self.horizons = {run.horizon for run in runs}
         self.is_table = self.horizons == {0}
         """Whether the runs are from another program's table, whose steps may be years or seconds."""
@@ -68,7 +75,9 @@ class Proposer:
         level = list(self._of_fluctuation(metric, changing)) if fluctuates else [last]
         excursion = max(Pattern.PULSE, Pattern.DIP, key=votes.__getitem__)
         if votes[excursion] >= max(least, votes[Pattern.FLUCTUATES] / 2):
-            extreme, time = _of_pulse(metric) if excursion == Pattern.PULSE else _of_dip(metric)
+            extreme, time = (_of_pulse if excursion == Pattern.PULSE else _of_dip)(
+                metric, self.start
+            )
             origin = float(excursion == Pattern.DIP)
             if sum(abs(course.end_height - origin) > STAYS_AWAY for course in changing) < least:
                 return Proposal([extreme], [time])
@@ -79,7 +88,7 @@ class Proposer:
             return Proposal([last], level[:1])  # the state that has ended the run comes first
         if not fluctuates and len({run.metrics.get(metric) for run in self._runs}) == 1:
             # All runs end alike, as when everyone has adopted. They can only differ on their way.
-            return Proposal([_mean(metric, *WHOLE_RUN), last], [])
+            return Proposal([_mean(metric, *self._whole), last], [])
         return Proposal(level[:1], level[1:])
 
     def _of_fluctuation(self, metric: str, courses: Sequence[Course]) -> Iterator[Outcome]:
@@ -89,7 +98,7 @@ class Proposer:
             # A window repeats the final state of a run that has ended, which would look like calm.
             if _has_start_up(courses):
                 return
-            window, span = WHOLE_RUN
+            window, span = self._whole
         words = f"the standard deviation of {metric} over {span}"
         yield Outcome(f"std({metric}{window})", metric, Statistic.SPREAD, words, f"SD of {span}")
 
@@ -112,19 +121,20 @@ class Proposer:
                 return f"[-{n}:]", f"its last {n:,} values"
             return "", "all its values"
         if self._end_by_themselves(courses) or max(ends) > MAX_STEP:
-            return WHOLE_RUN
+            return self._whole
         if len(self.horizons) > 1:
-            n = max(1, min(self.horizons) // 2)
+            n = max(1, (min(self.horizons) - self.start) // 2)
             return f"[-{n}:]", f"the last {n:,} steps"
         if self.is_table:  # a window takes whole numbers, and negative ones count from the end
             last = max(ends) - 1
             start = math.ceil((first + last) / 2)
             is_late_half = 0 <= start <= first + MOST_OF_IT * (last - first)
-            return (f"[{start}:]", f"the steps from {start} on") if is_late_half else WHOLE_RUN
+            return (f"[{start}:]", f"the steps from {start} on") if is_late_half else self._whole
         (horizon,) = self.horizons
         stop = max(run.details.get(LENGTH, horizon) for run in self._runs)
-        window = f"[{stop // 2}:]" if stop == horizon else f"[{stop // 2}:{stop}]"
-        return window, f"the last {stop - stop // 2:,} steps"
+        middle = (self.start + stop) // 2
+        window = f"[{middle}:]" if stop == horizon else f"[{middle}:{stop}]"
+        return window, f"the last {stop - middle:,} steps"
 
     def _end_by_themselves(self, courses: Sequence[Course]) -> bool:
         """Return whether most runs end long before the longest, so that they have no common second half."""
@@ -144,17 +154,28 @@ def _mean(metric: str, window: str, span: str) -> Outcome:
     return Outcome(f"mean({metric}{window})", metric, Statistic.MEAN, words, f"mean of {span}")
 
 
-def _of_pulse(metric: str) -> tuple[Outcome, Outcome]:
-    height, time = f"the peak of {metric}", f"the time to the peak of {metric}"
+def _of_pulse(metric: str, start: int) -> tuple[Outcome, Outcome]:
+    series, named, since = _from_step(metric, start)
+    height, time = f"the peak of {named}", f"the time to the peak of {named}"
     return (
-        Outcome(f"max({metric})", metric, Statistic.PEAK, height, "peak"),
-        Outcome(f"argmax({metric})", metric, Statistic.PEAK_TIME, time, "step of the peak"),
+        Outcome(f"max({series})", metric, Statistic.PEAK, height, f"peak{since}"),
+        Outcome(f"argmax({series})", metric, Statistic.PEAK_TIME, time, f"step of the peak{since}"),
     )
 
 
-def _of_dip(metric: str) -> tuple[Outcome, Outcome]:
-    depth, time = f"the lowest value of {metric}", f"the time to the lowest value of {metric}"
+def _of_dip(metric: str, start: int) -> tuple[Outcome, Outcome]:
+    series, named, since = _from_step(metric, start)
+    depth, time = f"the lowest value of {named}", f"the time to the lowest value of {named}"
+    when = f"step of the lowest value{since}"
     return (
-        Outcome(f"min({metric})", metric, Statistic.LOW, depth, "lowest value"),
-        Outcome(f"argmin({metric})", metric, Statistic.LOW_TIME, time, "step of the lowest value"),
+        Outcome(f"min({series})", metric, Statistic.LOW, depth, f"lowest value{since}"),
+        Outcome(f"argmin({series})", metric, Statistic.LOW_TIME, time, when),
     )
+
+
+def _from_step(metric: str, start: int) -> tuple[str, str, str]:
+    """Return a series from a step on: in an expression, in words, and the words for its start."""
+    if not start:
+        return metric, metric, ""
+    since = f" from step {start:,} on"
+    return f"{metric}[{start}:]", f"{metric}{since}", since

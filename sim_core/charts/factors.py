@@ -72,10 +72,14 @@ class Line(NamedTuple):
     """The values of the other factors."""
 
 
-def line_through(sweep: Sweep) -> Line:
-    """Return points along the strongest factor, where it changes the leading outcome most."""
+def line_through(sweep: Sweep, preferred: str = "") -> Line:
+    """Return points along the strongest factor, where it changes the leading outcome most.
+
+    Factors whose names begin with `preferred` come first.
+    """
     layout, first = sweep.layout, sweep.lead
-    axis, finite = sweep.axes(first)[0], first.column.finite
+    axes, finite = sweep.axes(first), first.column.finite
+    axis = next((k for k in axes if layout.factors[k].name.startswith(preferred)), axes[0])
     factor, codes, groups = (
         layout.factors[axis],
         layout.codes[:, axis],

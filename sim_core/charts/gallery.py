@@ -15,12 +15,14 @@ from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
 from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.interventions import change_steps
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
 from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
 from quorumlab.sim_core.charts.factors import Line, factor_charts, line_through
 from quorumlab.sim_core.charts.points import effects, intervals, standings
 from quorumlab.sim_core.charts.theme import (
+    GREY,
     MAX_DRAWN,
     Colours,
     Drawing,
@@ -42,6 +44,7 @@ from quorumlab.sim_core.charts.uncertainty import (
 from quorumlab.sim_core.charts.views import Views
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.machine.operating_system import allowed_processors
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.text.escaping import for_file
 
@@ -49,6 +52,9 @@ MAX_X_VALUES = 300
 WIDTH, HEIGHT = 400, 220
 MAX_METRICS = 4
 MAX_CURVES = 8
+INTERVENTION = "intervention"
+LEAD_IN = 5
+"""The chart of that name shows at least so many steps before the change."""
 STEPS = TimeConfig()
 Gallery = dict[str, list[Picture]]
 """Pictures by the title of their section."""
@@ -124,8 +130,51 @@ def sections(
         }
         yield "Over steps", {name: chart for name, chart in curves.items() if chart}
 
+    if changes := change_steps(finished):
+        line = line_through(sweep, "intervention.") if sweep and sweep.layout.is_grid else None
+        labels = line.names if line else _labels_to_plot(points, report)
+        runs = [record for record in finished if record.label in labels]
+        leading = [*told, *ranked, *shown]
+        chart = _parting(steps_of, runs, leading, changes, len(points), line or colours, time)
+        yield "The intervention", {INTERVENTION: chart} if chart else {}
     of_points = _of_points(finished, shown, compared, report, colours)
     yield from chain(courses(), of_points) if sweep else chain(of_points, courses())
+
+
+def _parting(
+    steps_of: StepsOf,
+    runs: Sequence[RunRecord],
+    metrics: Sequence[str],
+    changes: Sequence[int],
+    n_points: int,
+    colours: Colours | Line,
+    time: TimeConfig,
+) -> alt.TopLevelMixin | None:
+    """Plot the first of some metrics that has a series, with a line at the step of each intervention.
+
+    Most of the warm-up is left out. It is the same for all, and its transient would set the scale.
+    """
+    meanings = meanings_of(runs)
+
+    def choose(names: Sequence[str]) -> list[str]:
+        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in metrics)
+        return [name for name in behind if name is not None][:1]
+
+    for metric, curves in point_curves(steps_of, runs, choose, MAX_DRAWN).items():
+        end = max(run.details.get(LENGTH, run.horizon) for run in runs)
+        begin = changes[0] - max(LEAD_IN, (end - changes[0]) // 2) if end > changes[0] else 0
+        late = {label: _part_of(curve, begin) for label, curve in curves.items()}
+        return step_curves(late, metric, meanings, n_points, colours, time, changes)
+    return None
+
+
+def _part_of(curve: Curve, begin: int) -> Curve:
+    """Return a curve from a step on. Of a long one, every Nth step is kept, counted from its end."""
+    places = np.flatnonzero(curve.steps >= begin)
+    places = places[:: -max(1, len(places) // MAX_X_VALUES)][::-1]
+    return curve._replace(
+        steps=curve.steps[places], n=curve.n[places], mean=curve.mean[places], sd=curve.sd[places]
+    )
 
 
 def _compared(report: Report) -> list[str]:
@@ -219,10 +268,11 @@ def step_curves(
     n_points: int,
     colours: Colours | Line,
     time: TimeConfig = STEPS,
+    changes: Sequence[int] = (),
 ) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
-    `curves` may cover only some of the `n_points` points.
+    `curves` may cover only some of the `n_points` points. `changes` are the steps of interventions.
     """
     label = metric_label(metric, meanings.of(metric))
     tables = [
@@ -256,8 +306,16 @@ def step_curves(
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
     notes = span_notes(max(curve.width for curve in curves.values())) + [CARRIED] * is_carried
+    layers = [band, line]
+    if changes:
+        marked = changes if len(changes) <= MAX_CURVES else [changes[0], changes[-1]]
+        moments = pd.DataFrame({"step": [time.at(step) for step in marked]})
+        rule = alt.Chart(moments).mark_rule(color=GREY, strokeWidth=1, strokeDash=[3, 3])
+        layers.insert(0, rule.encode(across))
+        when = f" to {time.at(changes[-1]):,g}" * (len(changes) > 1)
+        notes.append(f"the intervention begins at {time.unit} {time.at(changes[0]):,g}{when}")
     title = heading(label, means, f"mean with 95 % interval{few}", *notes)
-    return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)
+    return alt.layer(*layers).properties(width=WIDTH, height=HEIGHT, title=title)
 
 
 def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:

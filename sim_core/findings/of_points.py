@@ -31,6 +31,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, most_significant
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
+from quorumlab.sim_core.analysis.interventions import change_steps
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.findings.findings import Findings, Section
@@ -129,6 +130,8 @@ def findings_of_points(
         return sections(points, records, report, steps_of, time or TimeConfig(), views())
 
     figure = for_file(sweep.figure) if report and sweep and report.is_sweep else "intervals"
+    if change_steps(records):
+        figure = "intervention"
     return Findings(
         answer,
         tables=tables,

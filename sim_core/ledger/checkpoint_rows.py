@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict
 
 from sqlalchemy import Connection, delete, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
-from quorumlab.sim_core.ledger.tables import CHECKPOINTS, LINK_TABLES
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS, LINK_TABLES, RUNS
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import Stored
 from quorumlab.sim_core.runs.run_row import WITH_RESULT
 
@@ -43,10 +45,29 @@ def ends_of_results(connection: Connection, runs: Sequence[int]) -> set[tuple[in
     return found
 
 
-def add_checkpoints(connection: Connection, new: Mapping[int, tuple[int, Stored]]) -> list[str]:
-    """Enter the checkpoints of one file, and drop older ones; return the files that become unused."""
+def ends_of_warm_ups(connection: Connection, runs: Sequence[int]) -> set[tuple[int, int]]:
+    """Return attempt and step of each warm-up. Its checkpoint stays, so that later runs can start there."""
+    found = set[tuple[int, int]]()
+    for part in in_parts(runs):
+        identities = select(RUNS.c.id, RUNS.c.config).where(among(RUNS.c.id, part))
+        for run, identity in connection.execute(identities):
+            model = StoredWarmUps.of(stored_model(identity["model"]))
+            if end := model.warm_up_of(identity).end:
+                found.add((run, end))
+    return found
+
+
+def add_checkpoints(
+    connection: Connection,
+    new: Mapping[int, tuple[int, Stored]],
+    warm_ups: Collection[tuple[int, int]] = (),
+) -> list[str]:
+    """Enter the checkpoints of one file, and drop older ones; return the files that become unused.
+
+    `warm_ups` are the `ends_of_warm_ups` of these attempts.
+    """
     known = stored_checkpoints(connection, list(new))
-    in_use = ends_of_results(connection, list(known))
+    in_use = ends_of_results(connection, list(known)).union(warm_ups)
     dropped, entered = [], []
     for run, (now, place) in new.items():
         steps = [step for step, _ in known[run]]

@@ -26,6 +26,7 @@ from quorumlab.sim_core.ledger.transactions import Database, execute_many
 from quorumlab.sim_core.runs.checkpoints import Stored
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.warm_ups import warm_up_end
 
 CLAIM_RUN = """
     UPDATE run SET state = 'running', error = NULL, epoch = ?, tries = ?, detail = ?,
@@ -56,6 +57,8 @@ class Claim:
     """How far any attempt has come before. To come as far again is no progress."""
     was_abandoned: bool = False
     """Whether its last owner died while running it."""
+    warm_up_end: int | None = None
+    """The step of a checkpoint that stays, because other runs may start from it."""
 
     def __hash__(self) -> int:
         return self.run
@@ -300,6 +303,7 @@ def _claim_of(
         tries=tries,
         furthest_step=max((a.steps for a in attempts if a.steps < spec.steps), default=0),
         was_abandoned=was_abandoned,
+        warm_up_end=warm_up_end(spec),
     )
 
 

@@ -13,7 +13,11 @@ from sqlalchemy import Connection, Engine, Row, Select, exists, func, select, te
 from sqlalchemy.exc import DatabaseError
 
 from quorumlab.sim_core.errors import LedgerBroken
-from quorumlab.sim_core.ledger.checkpoint_rows import delete_checkpoints, ends_of_results
+from quorumlab.sim_core.ledger.checkpoint_rows import (
+    delete_checkpoints,
+    ends_of_results,
+    ends_of_warm_ups,
+)
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import (
@@ -30,7 +34,8 @@ from quorumlab.sim_core.runs.run_row import State
 def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
     """Return the checkpoints of finished runs that no run resumes from: `run`, `step`, `n_bytes`.
 
-    Those are all before the last one, unless a shorter experiment ends or is to start there.
+    Those are all before the last one, unless a shorter experiment ends or is to start there,
+    or a warm-up ends there.
     """
     table, uses = CHECKPOINTS.c, EXPERIMENT_RUNS.c
     following = func.lead(table.step).over(partition_by=table.run, order_by=table.step)
@@ -51,7 +56,8 @@ def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
     spare = select(stored.run, stored.step, stored.n_bytes)
     with ledger.reading() as connection:
         found = connection.execute(spare.where(stored.following.is_not(None), ~starts_here)).all()
-        in_use = ends_of_results(connection, list({row.run for row in found}))
+        runs = list({row.run for row in found})
+        in_use = ends_of_results(connection, runs) | ends_of_warm_ups(connection, runs)
     return [row for row in found if (row.run, row.step) not in in_use]
 
 

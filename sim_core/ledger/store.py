@@ -158,6 +158,7 @@ class Ledger(ExperimentTables, Claims):
         newest = dict(segments)
         files = self._write_checkpoints(newest, begun)
         first = next(iter(files), None)
+        warm_ups = {(claim.run, claim.warm_up_end) for claim in files if claim.warm_up_end}
 
         def write(connection: Connection) -> tuple[list[QuorumlabError | None], list[str]]:
             refused: list[QuorumlabError | None] = []
@@ -183,7 +184,7 @@ class Ledger(ExperimentTables, Claims):
                 for claim, segment in written
                 if claim in files and segment.next_step == newest[claim].next_step
             }
-            old = add_checkpoints(connection, entered) if entered else []
+            old = add_checkpoints(connection, entered, warm_ups) if entered else []
             if first and not entered:  # an earlier try may have entered it
                 old = without_rows(connection, {files[first].name})
             fault_point("commit.rows")

@@ -13,6 +13,7 @@ class Details(TypedDict, total=False):
     mesa_seed: int  # what a Mesa model without a seed was given
     length: int  # the steps that the model took
     is_cut_off: bool  # the model would have gone on
+    changed: list[str]  # the attributes that its intervention gave another value, or "apply"
     source: str  # where the metrics were found
     units: dict[str, str]
     infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold

@@ -2,7 +2,8 @@
 
 Runs that differ only in their intervention are identical until the earlier intervention starts. The
 first run's segments are cached and reused for the others. The rows are the same, but the hash chain
-starts from the run key and is therefore recomputed.
+starts from the run key and is therefore recomputed. A user's model passes these steps on through the
+ledger in place of the cache: see `warm_ups.py`.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.checkpoint_parts import in_parts
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
@@ -175,15 +177,23 @@ MAX_KEPT_BYTES = 256 << 20
 
 def shared_steps(spec: RunSpec) -> int:
     """Return the length of the prefix that a run can share with its group."""
-    return min(spec.steps, Branching.of(spec.model).change_step(spec.config) or spec.steps)
+    step = Branching.of(spec.model).change_step(spec.config)
+    return spec.steps if step is None else min(spec.steps, step)
 
 
 def may_share_steps(specs: Sequence[RunSpec]) -> bool:
     """Return whether any of the runs has an intervention, and so steps in common with others."""
-    return any(Branching.of(spec.model).change_step(spec.config) for spec in specs)
+    return any(Branching.of(spec.model).change_step(spec.resolved().config) for spec in specs)
 
 
 def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
+    """Group the runs that must be in one batch to share their common prefix. See `prefix_groups`."""
+    if specs and StoredWarmUps.of(specs[0].model).stores_warm_ups:
+        return [[spec] for spec in specs]
+    return prefix_groups(specs)
+
+
+def prefix_groups(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
     """Group runs by common prefix, in order of first appearance.
 
     Within a group, the longest prefix comes first. A run that shares nothing has its own group.
@@ -239,21 +249,28 @@ class SharedSteps:
         for segment in self._kept[spec.run_key]:
             if segment.next_step > last or segment.next_step == spec.steps:
                 return
-            blocks, head = _rehashed(segment, spec.model, head)
-            assert segment.checkpoint is not None
-            yield replace(
-                segment,
-                run_key=spec.run_key,
-                head=head,
-                blocks=blocks,
-                checkpoint=rebind_to_run(segment.checkpoint, spec.run_key, head),
-                is_last=False,
-                resources=Resources(0.0, 0.0, peak_rss_mb()),
-                shared=True,
-            )
+            own = as_steps_of(segment, spec, head)
+            head = own.head
+            yield own
 
 
-def _rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
+def as_steps_of(segment: Segment, spec: RunSpec, head: bytes) -> Segment:
+    """Return another run's segment as one of this run, whose chain has come to `head`."""
+    blocks, head = rehashed(segment, spec.model, head)
+    checkpoint = segment.checkpoint and rebind_to_run(segment.checkpoint, spec.run_key, head)
+    return replace(
+        segment,
+        run_key=spec.run_key,
+        head=head,
+        blocks=blocks,
+        checkpoint=checkpoint,
+        is_last=False,
+        resources=Resources(0.0, 0.0, peak_rss_mb()),
+        shared=True,
+    )
+
+
+def rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
     """Return the blocks and the head that a segment has after another head."""
     first = segment.first_step
     if OwnEntries.of(model).has_series:

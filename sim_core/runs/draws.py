@@ -22,6 +22,8 @@ Drawn = Mapping[str, Any]
 """The values of one draw, by their dotted keys."""
 DRAWN = "uncertainty"
 """Key of a run's draw among its stored settings. It is the last one."""
+CHECKED_KEYS = frozenset({"intervention.step", "intervention.apply"})
+"""They have rules, although the rest of their section takes any values."""
 Settings = TypeVar("Settings", bound=ModelSettings)
 
 
@@ -76,6 +78,8 @@ def with_draw(settings: Settings, drawn: Drawn) -> Settings:
 
 def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
     """Return whether the keys lie in sections that take any values, and so need no check."""
+    if not CHECKED_KEYS.isdisjoint(drawn):
+        return False
     fields = type(settings).model_fields
     tops = (fields.get(key.partition(".")[0]) for key in drawn)
     return all(field is not None and field.annotation == dict[str, JsonValue] for field in tops)

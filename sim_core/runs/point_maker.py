@@ -163,7 +163,7 @@ def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[s
     Raises:
         ConfigurationError: one of them is not a setting of points.
     """
-    none: dict[str, Any] = {INTERPOLATIONS: {}}  # an empty one is left out
+    none: dict[str, Any] = {INTERPOLATIONS: {}, "intervention": {}}  # empty ones are left out
     base, theirs = {**none, **base}, none | other.model_dump(mode="json")
     changed = {key: value for key, value in theirs.items() if value != base[key]}
     if beyond := changed.keys() - other.settings.model_fields.keys():

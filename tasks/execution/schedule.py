@@ -5,6 +5,8 @@ ones in batches that shrink towards the end, so that all workers finish together
 
 The runs of a point are taken from their sequence only when they are next in line. A plan makes each
 run at that moment, so the runs that wait take no memory.
+
+A run that can start from the warm-up of another is held back until that is stored: see `runs/warm_ups.py`.
 """
 
 from __future__ import annotations
@@ -19,14 +21,18 @@ from itertools import chain
 
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
-from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, prefix_groups
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.warm_ups import waves
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
 
 MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
 """Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
 MAX_RUNS = 1_000
+MAX_FOLLOWERS = 50
+"""In a batch, each comes with a checkpoint of up to 4 MB."""
 LONG_SECONDS = 1.0
 """Shorter runs keep their order."""
 BATCHES_PER_WORKER = 8
@@ -75,6 +81,8 @@ class _Point:
     n_taken: int = 0
     """Units that were handed out."""
     step_seconds: float | None = None
+    leads: bool = False
+    """Whether other runs wait for the warm-ups of its runs."""
 
     def unit_of(self, places: range) -> Unit:
         return [self.runs[place] for place in places]
@@ -85,9 +93,9 @@ class _Point:
 
     @property
     def rank(self) -> tuple[bool, int, int, int]:
-        """Untried points first, then those with long runs, otherwise each in turn."""
+        """Untried points and leaders first, then those with long runs, otherwise each in turn."""
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
-        return self.n_taken > 0, -length, self.n_taken, self.index
+        return self.n_taken > 0 and not self.leads, -length, self.n_taken, self.index
 
 
 class Schedule:
@@ -113,7 +121,14 @@ class Schedule:
         self._least_seconds = MIN_SECONDS
         """A longer experiment need not end as evenly."""
         self._unchecked = points[-1][0].point if checks_seed else None
-        if may_share_steps([runs[0] for runs in points]):
+        self._held: dict[str, list[list[RunSpec]]] = {}
+        """The waves of runs that wait for a leader, by its key."""
+        may_share = may_share_steps([runs[0] for runs in points])
+        self.has_warm_ups = may_share and StoredWarmUps.of(points[0][0].model).stores_warm_ups
+        if self.has_warm_ups:
+            for group in prefix_groups(list(chain.from_iterable(points))):
+                self._start(waves(group))
+        elif may_share:
             self.add(chain.from_iterable(points))
         else:
             for runs in points:
@@ -121,6 +136,8 @@ class Schedule:
         largest = max(len(unit) for point in self._points.values() for unit in point.units)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
         """The size of the largest batch."""
+        if self.has_warm_ups:
+            self.most_runs = MAX_FOLLOWERS
 
     def __len__(self) -> int:
         return self._n_runs
@@ -136,6 +153,26 @@ class Schedule:
             self._count(point, group, 1)
             if is_new:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
+
+    def _start(self, waves: list[list[RunSpec]]) -> None:
+        """Let the first wave wait for a worker, and the others for its last run."""
+        first, *later = waves
+        if later:
+            self._held[first[-1].run_key] = later
+            if not (point := self._point_of(first[-1])).units:  # otherwise its rank is in the heap
+                point.leads = True
+        self.add(first)
+
+    @property
+    def holds_runs(self) -> bool:
+        """Whether runs wait for a warm-up. They do not count in the length of the schedule."""
+        return bool(self._held)
+
+    def release(self, leaders: Iterable[str] | None = None) -> None:
+        """Let the runs go that wait for these runs; by default, for any run."""
+        for key in list(self._held) if leaders is None else leaders:
+            if later := self._held.pop(key, None):
+                self._start(later)
 
     def _add_point(self, runs: Sequence[RunSpec]) -> None:
         """Let all runs of a new point wait."""
@@ -168,7 +205,12 @@ class Schedule:
             point.units, point.later, point.n_steps = deque(), range(0), 0
         self._n_runs, self._seconds = 0, 0.0
         self.add(spec for spec in specs if not is_removed(spec))
-        return list(filter(is_removed, specs))
+        removed = list(filter(is_removed, specs))
+        for key, later in self._held.items():
+            removed += filter(is_removed, chain(*later))
+            kept = ([spec for spec in wave if not is_removed(spec)] for wave in later)
+            self._held[key] = [wave for wave in kept if wave]
+        return removed
 
     def demand(self) -> int:
         """Return how many more workers would each get a full batch. A run of unknown length is one."""
@@ -218,7 +260,7 @@ class Schedule:
             specs += self._pop(label, max_runs)
             if is_slow:  # its worker would return the runs behind it
                 break
-        if self._unchecked is not None and not self._n_runs:
+        if self._unchecked is not None and not self._n_runs and not self._held:
             specs[-1], self._unchecked = replace(specs[-1], is_checked=True), None
         self._n_batches += 1
         return Batch(self._n_batches - 1, specs)

@@ -39,6 +39,7 @@ from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
+from quorumlab.tasks.execution.find_warm_ups import WarmUps
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -86,6 +87,10 @@ class BatchContext:
         self.workload, self.unfinished = workload or Workload(), UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()
         """Runs that were behind a slow one, and need another batch."""
+        self.warm_ups: WarmUps | None = None
+        """Set if runs can start from the warm-ups of others."""
+        self.warmed_up: deque[str] = deque()
+        """Keys of the runs whose warm-up is in the ledger now."""
         self.shared = SharedRuns(session, self.workload.end)
         self.stopping = threading.Event()
         """Set when the experiment ends early: batches release the runs that are not over."""
@@ -142,6 +147,8 @@ class _Work:
         self._ends: dict[str, tuple[int, bytes]] = {}
         """Step and hash of the last segment of each run. One that has only resumed has no hash."""
         self._pending: deque[tuple[Future[None], Segment]] = deque()
+        self._borrowed: dict[str, Segment] = {}
+        """The warm-up of each follower. It is written once the run has shown that it can start there."""
 
     def is_over(self, run_key: str) -> bool:
         """Return whether a run has its result, has failed, or is left to others."""
@@ -237,6 +244,7 @@ class _Work:
         elif isinstance(item, RunError):
             self._fail(item)
         else:
+            self._write_warm_up(item)
             self._follow(item)
             if item.has_files and not self._has_small_files(
                 item
@@ -252,6 +260,13 @@ class _Work:
             if item.is_last:
                 self._context.workload.end(spec, self._index, is_finished=True)
             self._commit(item, spec)
+
+    def _write_warm_up(self, first: Segment) -> None:
+        """Give a follower the steps before its first own segment, unless it has started over."""
+        steps = self._borrowed.pop(first.run_key, None)
+        if steps is not None and steps.next_step == first.first_step:
+            written = self._context.writer.submit(self._claims[first.run_key], steps)
+            self._pending.append((written, steps))
 
     def _has_small_files(self, segment: Segment) -> bool:
         """Return whether the writer stores a segment's files, together with those of others."""
@@ -270,6 +285,8 @@ class _Work:
             written = Future()
             written.set_result(None)
         self._pending.append((written, segment))
+        if segment.next_step == claim.warm_up_end:
+            self._await_written()  # together with a later segment, it would lose its checkpoint
         self._count_written()
 
     def _count_written(self) -> None:
@@ -318,6 +335,13 @@ class _Work:
         if start:
             self._ends[spec.run_key] = start, b""
         self.done[spec.run_key] = Execution(resumed_from_step=start)
+        if (warm_ups := self._context.warm_ups) is not None:
+            self._borrowed.pop(spec.run_key, None)  # of a try whose worker has died
+            if not start and (branch := warm_ups.branch_for(spec)) is not None:
+                self._borrowed[spec.run_key], checkpoint = branch
+                start = branch.steps.next_step
+            if start >= (claim.warm_up_end or 0):
+                self._context.warmed_up.append(spec.run_key)
         profile = spec.profile if self._death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
             spec = replace(spec, detail=claim.detail, profile=profile)
@@ -334,6 +358,10 @@ class _Work:
         is_over = segment.is_last
         self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
         self._context.steps += n_steps
+        if self._context.warm_ups is not None and segment.checkpoint is not None:
+            self._context.warm_ups.note(self._claims[key].run, self._specs[key], segment.next_step)
+            if segment.next_step == self._claims[key].warm_up_end:
+                self._context.warmed_up.append(key)
         self._session.listener.committed(key, n_steps)
         with about_run(self._specs[key], segment.next_step):
             LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)

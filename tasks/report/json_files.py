@@ -157,7 +157,7 @@ def _keeping_parameters(value: object) -> object:
         return value
     kept = {}
     for key, part in value.items():
-        is_parameter = isinstance(key, str) and key.startswith("parameters.")
+        is_parameter = isinstance(key, str) and key.startswith(("parameters.", "intervention."))
         kept[key] = with_raw_infinity(part) if is_parameter else _keeping_parameters(part)
     return kept
 

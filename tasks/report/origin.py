@@ -102,7 +102,9 @@ def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
     values = experiment.first_point
     own = values.get("parameters")
     sections = {key: values[key] for key in config.settings.model_fields.keys() & values.keys()}
-    settings = flatten(dict(sorted(sections.items())) if own is None else {"parameters": own})
+    if own is not None:
+        sections = {"parameters": own, "intervention": values.get("intervention", {})}
+    settings = flatten(dict(sorted(sections.items())) if own is None else sections)
     varying = {key for point in experiment.points for key in point.get("values", {})}
     varying |= {
         *config.uncertainty.factors,

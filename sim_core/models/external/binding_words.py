@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from quorumlab.sim_core.models.external.binding import Binding
+from quorumlab.sim_core.models.external.intervention import values_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY, assignments
 from quorumlab.sim_core.text.messages import listed
 
 RUNS_BY = {
@@ -36,7 +38,21 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
     ]
     if files := [*filter(None, [settings.parameter_file]), *settings.templates]:
         lines.insert(1, ("edited", f"{listed(files)}, in a copy for each run"))
+    if settings.intervention:
+        lines.append(("change", _change(settings)))
     return lines
+
+
+def _change(settings: ExternalSettings) -> str:
+    """Describe the intervention in words that hold for all points, whatever their values."""
+    section = settings.intervention
+    names = [path for path, _ in assignments(values_of(section))]
+    what = f"sets {listed(names)}" if names else "nothing"
+    if section.get(APPLY):
+        what = "calls a function"
+    if settings.checkpoints is False:
+        return f"{what} in mid-run; each run simulates its own warm-up"
+    return f"{what} in mid-run, after a warm-up for each seed"
 
 
 def _guessed(binding: Binding, field: str) -> str:

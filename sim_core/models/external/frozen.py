@@ -14,8 +14,10 @@ from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.models.external.earlier import EARLIER
 from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.intervention import locations_of, noted_locations
 from quorumlab.sim_core.models.external.pool import adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY
 from quorumlab.sim_core.models.external.worker.calling.loading import (
     is_script,
     may_be_started,
@@ -59,18 +61,29 @@ def todays_version(
         current_planning_cache(),
         source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"}),
     )
+    policies = sorted(noted_locations() | locations_of([source.intervention.get(APPLY)]))
     store = VersionStore(cache.workspace or source.workspace)
     name = None if experiment is None else str(experiment)  # it is not validated yet
-    return cache.once(key, lambda: _freeze(source, store, name, is_for_workers=is_for_workers))
+    return cache.once(
+        f"{key} {policies}",
+        lambda: _freeze(source, store, name, policies, is_for_workers=is_for_workers),
+    )
 
 
 def _freeze(
-    source: ExternalSettings, store: VersionStore, experiment: str | None, *, is_for_workers: bool
+    source: ExternalSettings,
+    store: VersionStore,
+    experiment: str | None,
+    policies: Sequence[str],
+    *,
+    is_for_workers: bool,
 ) -> Version:
     from quorumlab.sim_core.models.external.reuse import identified  # workers need no database
 
     start = project_folder().resolve()
-    root, mentions = _explore(source.program, start, of_cells := _files_of_cells(source, start))
+    of_cells = _files_of_cells(source, policies, start)
+    root, mentions = _explore(source.program, start, of_cells)
+    _add_policies(mentions, policies, start)
     script = _script_of(source.program, start)
     is_command = parts_of(source.program) is None and script is None
     edited = [*_edited_files(source, start), *of_cells]
@@ -90,6 +103,22 @@ def _freeze(
     hold(version, {})
     adopt(host, version)
     return version
+
+
+def _add_policies(mentions: Mentions, locations: Sequence[str], start: Path) -> None:
+    """Add the files of `intervention.apply`, and what they refer to.
+
+    They do not become `sources`, on which every run depends. A run reads them at the step of its
+    intervention, so its warm-up stays valid after they are edited.
+    """
+    for location in locations:
+        is_file = location.endswith(".py")
+        files = [absolute(location, start)] if is_file else module_files(location, start)
+        found = find_mentions([file for file in files if file.is_file()], start)
+        mentions.modules |= (
+            found.modules if is_file else {*found.modules, location.partition(".")[0]}
+        )
+        mentions.paths |= found.paths | {os.path.relpath(file, start) for file in found.sources}
 
 
 def moved_program(program: str, workspace: Path) -> str:
@@ -124,11 +153,11 @@ def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
     return [*(absolute(name, start) for name in named), *filter(None, [script])]
 
 
-def _files_of_cells(source: ExternalSettings, start: Path) -> list[Path]:
-    """Return the files that a notebook has written for the model or for the values of parameters."""
+def _files_of_cells(source: ExternalSettings, policies: Sequence[str], start: Path) -> list[Path]:
+    """Return the files that a notebook has written for the model, the values of parameters, or a policy."""
     places = (
         each.rpartition(":")[0].removesuffix(".py")
-        for each in (source.program, *source.classes.values())
+        for each in (source.program, *source.classes.values(), *(f"{at}:" for at in policies))
     )
     files = {absolute(f"{place}.py", start) for place in places if place.endswith(OF_CELLS)}
     return sorted(filter(Path.is_file, files))

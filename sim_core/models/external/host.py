@@ -30,6 +30,7 @@ from quorumlab.sim_core.models.external.worker.calling.head_start import HEAD_ST
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY, SHARE_AT
 from quorumlab.sim_core.models.external.worker.messages import Description, Request, Response
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
@@ -68,6 +69,8 @@ class Host:
         """How long the process took to import the model."""
         self.cannot_resume: str | None = None
         """Why the first checkpoint has failed its proof."""
+        self.unshared_warm_ups: dict[str, Doubt] = {}
+        """See `SharedWarmUp`."""
         self.description: Description = {}
         """That of the last process."""
         self.forks, self.last_isolation = Forks(), ""

@@ -28,6 +28,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.models.external.binding import Binding
+from quorumlab.sim_core.models.external.branching import ExternalBranching
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import (
     detected,
@@ -42,6 +43,7 @@ from quorumlab.sim_core.models.external.frozen import (
     todays_version,
 )
 from quorumlab.sim_core.models.external.given_seeds import ExternalSeed
+from quorumlab.sim_core.models.external.intervention import SECTION, completed_section
 from quorumlab.sim_core.models.external.parameters import given_parameters, missing
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.project_versions import ExternalVersions
@@ -58,6 +60,7 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.models.external.trials.intervention import expect_fitting, expect_stepped
 from quorumlab.sim_core.models.external.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.checkpoints.snapshots import FIRST_SECONDS
@@ -92,6 +95,7 @@ class External(
     SeedCheck,
     Rehearsing,
     Hashing,
+    ExternalBranching,
     ExternalProvenance,
     ExternalVersions,
     ExternalRecording,
@@ -105,6 +109,7 @@ class External(
     experiment = ExternalExperiment
     derived_keys = ("binding", "resources")
     informative_keys = ("share",)
+    change_section = SECTION
     checks_seed = True
     usual_seed_advice = "name its seed: seed_parameter=NAME"
     state_is_code = True
@@ -136,12 +141,16 @@ class External(
                 "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
             )
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
+        section = completed_section(values)
+        values.pop(SECTION, None)
+        values |= {SECTION: section} if section else {}
         given = _settings_in(values)
         name = values.get("experiment", {}).get("name")
         is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
         version = todays_version(given, name, is_for_workers=is_for_workers)
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
         found = with_dictionaries(_detected(given, values), host_of(given), values)
+        expect_stepped(found, host_of(given))
         return values | {
             **_findings(found, values),
             "code": version.code,
@@ -223,7 +232,8 @@ class External(
         """Check that required parameters are set and that the model's version can still be run.
 
         Raises:
-            ConfigurationError: a parameter is missing or cannot be written, or an input without a copy has changed.
+            ConfigurationError: a parameter is missing or cannot be written, the intervention does not fit,
+                or an input without a copy has changed.
         """
         current_planning_cache().once(
             f"unchanged {settings.frozen}", lambda: expect_unchanged(settings)
@@ -240,6 +250,8 @@ class External(
                 text += f"\n{host.description['step_advice']}"
             raise ConfigurationError(text)
         edited_files(settings, Replicate(0, 0), host)
+        expect_stepped(settings, host)
+        expect_fitting(settings, host)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions

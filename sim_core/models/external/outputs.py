@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -102,11 +102,15 @@ class RunFolder:
         self.used: Record = {}
         """What the run has used of its version."""
 
-    def at_checkpoint(self, opened: Opened) -> None:
-        """Note the inputs so far, and where the run's own part of each appended file begins."""
+    def at_checkpoint(self, opened: Opened, for_later: Collection[str] = ()) -> None:
+        """Note the inputs so far, and where the run's own part of each appended file begins.
+
+        `for_later` are files of the project that a run reads only after this step. Their access times
+        may be those of an earlier run in this copy, so they count only if this run has opened them.
+        """
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
-        self._note_use(opened)
+        self._note_use(opened, for_later)
         self._note_inputs(opened, ())
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
@@ -185,11 +189,12 @@ class RunFolder:
         may_have_read = partial(self._may_have_read, opened)
         self.manifest |= self._inputs.manifest(opened, written, self._may_have_used, may_have_read)
 
-    def _note_use(self, opened: Opened) -> None:
+    def _note_use(self, opened: Opened, for_later: Collection[str] = ()) -> None:
         events = None if self._earlier is None else opened.used
-        self.used = self._usage.record(
-            events, self._checkout.read_files(), self._earlier or NOTHING
-        )
+        read = self._checkout.read_files()
+        if for_later:
+            read = read.difference(for_later)
+        self.used = self._usage.record(events, read, self._earlier or NOTHING)
 
     def _may_have_used(self, name: str) -> bool:
         use = Use.of(self.used)

@@ -8,7 +8,9 @@ from functools import lru_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.host import Host
+from quorumlab.sim_core.models.external.intervention import STEP, values_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
+from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.models.external.worker.messages import Request
 
@@ -98,6 +100,9 @@ def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Hos
         "has_edits": False,
         "known": None if binding.kind == "script" else host.description.get("known"),
     }
+    if (step := settings.intervention.get(STEP)) is not None:
+        function, values = settings.intervention.get(APPLY), values_of(settings.intervention)
+        request["intervention"] = {"step": step, "apply": function, "values": values}
     if edits := edited_files(settings, replicate, host):
         request |= {"edits": edits, "has_edits": True}
     if binding.kind == "script":

@@ -49,6 +49,14 @@ class Saved:
     """Why an earlier checkpoint of the run has failed."""
     parts: Parts | None = None
     """The rest of the model's part, if that is large."""
+    may_branch: bool = False
+    """Whether other runs may start from it; see `SharedWarmUp.may_branch`."""
+    is_borrowed: bool = False
+    """Whether it is the warm-up of another run."""
+    seconds: float = 0.0
+    """How long its steps have taken."""
+    opening: list[Values] = field(default_factory=list)
+    """The metrics of its first steps. If a run that starts here is checked, only these may be repeated."""
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -36,7 +37,8 @@ from quorumlab.sim_core.models.external.resuming import (
     unpacked,
 )
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.steps import Steps, by_name
+from quorumlab.sim_core.models.external.shared_warm_up import SharedWarmUp
+from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
 from quorumlab.sim_core.models.external.trials.check import Check
 from quorumlab.sim_core.models.external.worker.messages import Request, Response
 from quorumlab.sim_core.models.external.worker.protocol import Values
@@ -50,6 +52,8 @@ PROOF_SHARE = 0.02
 """Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
+REPEATED_WARM_UP_SECONDS = 10.0
+"""The check simulates a shared warm-up of up to this time again."""
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
 UNREAD_EDITS = Doubt(
@@ -97,7 +101,9 @@ class ExternalRun(SeparateProcess):
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._first = self._reported = self._saved.step
         """The first step of the next progress, and the step after the last one."""
-        if not has_same_inputs(self._saved, self._host):
+        self._warm_up = SharedWarmUp(settings, self._host)
+        is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
+        if is_refused or not has_same_inputs(self._saved, self._host):
             self._saved, self._first = Saved(), 0
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = model_seed(settings, replicate)
@@ -111,12 +117,26 @@ class ExternalRun(SeparateProcess):
         self._warnings += self._binding.doubts or self._binding.warnings
         self._why_started_over = self._saved.why_started_over
         self._saves = not is_dry and self._can_save()
-        self._verdict, earlier = self._saved.verdict, self._saved.first_responses
-        is_checked = earlier or (options.is_checked and not self._saved.step)
-        is_checked = is_checked and settings.check_seed
-        self._check = Check(settings, replicate, self._host, earlier) if is_checked else None
+        self._verdict, self._opening = self._saved.verdict, list(self._saved.opening)
+        self._check = self._new_check()
         self._began, self._has_asked = time.monotonic(), False
         self._responses = self._run()
+
+    def _new_check(self) -> Check | None:
+        """Return the check, if this is the run to be repeated.
+
+        The script of a follower simulates the warm-up itself, and so also shows whether the saved one
+        was complete. If that would take long, it repeats only the first steps, as for any long run.
+        """
+        saved, is_chosen = self._saved, self._options.is_checked
+        earlier = saved.first_responses
+        if is_chosen and saved.is_borrowed and saved.seconds > REPEATED_WARM_UP_SECONDS:
+            earlier = saved.opening
+        is_checked = earlier or (is_chosen and (saved.is_borrowed or not saved.step))
+        if not (is_checked and self._settings.check_seed):
+            return None
+        is_follower = saved.is_borrowed and not earlier
+        return Check(self._settings, self._replicate, self._host, earlier, is_follower=is_follower)
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
@@ -137,6 +157,7 @@ class ExternalRun(SeparateProcess):
                 done = response if "done" in response else done
                 if "length" not in done:  # otherwise a driver has sent its steps
                     tables.append(Steps.of(response, self._step))
+                    self._note_opening(response)
             elif self._step <= self._first:
                 take_parts(response)
             elif (saved := self._save(response)) and saved.step < horizon:
@@ -180,6 +201,12 @@ class ExternalRun(SeparateProcess):
                 has_started_over=self._first < self._reported,
             )
         ]
+
+    def _note_opening(self, response: Response) -> None:
+        if len(self._opening) < KEPT_RESPONSES and self._warm_up.end and "step" in response:
+            for each in islice(one_by_one([response]), KEPT_RESPONSES):
+                if each["step"] == len(self._opening) + 1 <= KEPT_RESPONSES:
+                    self._opening.append(each["metrics"])
 
     def look(self) -> Look:
         """Say where the run stands. Until its request, the process has the output of another."""
@@ -229,7 +256,11 @@ class ExternalRun(SeparateProcess):
             except (ModelFailed, CheckpointMismatch) as error:
                 if is_program and isinstance(error, ModelFailed):
                     raise
-                self._why_started_over = str(error).partition("\n")[0]
+                why = str(error).partition("\n")[0]
+                if saved.is_borrowed:
+                    self._warm_up.has_failed(why)
+                else:
+                    self._why_started_over = why
             else:
                 if is_program:
                     yield first
@@ -252,10 +283,14 @@ class ExternalRun(SeparateProcess):
         parts = take_parts(response)
         if self._host.cannot_resume is not None:
             return None
-        self._folder.at_checkpoint(Opened(**response.get("opened", {})))
+        opened = Opened(**response.get("opened", {}))
+        self._folder.at_checkpoint(opened, self._warm_up.files_after(saved.step))
         return replace(
             saved,
             parts=parts,
+            may_branch=self._warm_up.may_branch(opened, saved.step),
+            seconds=self._saved.seconds + time.monotonic() - self._began,
+            opening=self._opening,
             why_started_over=self._why_started_over,
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
@@ -306,6 +341,10 @@ class ExternalRun(SeparateProcess):
             warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
         if self._host.cannot_resume is not None:
             warnings.append(replace(CANNOT_RESUME, subjects=(self._host.cannot_resume,)))
+            self._warm_up.has_failed(self._host.cannot_resume)
+        warnings += self._warm_up.warnings(done["warnings"])
+        if "changed" in done:
+            details["changed"] = done["changed"]
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
         if length == 0:
@@ -331,6 +370,8 @@ class ExternalRun(SeparateProcess):
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "resume": resume,
+            "warm_up_end": None if self._warm_up.obstacle else self._warm_up.end,
+            "weighs_warm_up": self._settings.checkpoints is None and options.times_checkpoints,
         }
 
     def _ask(self, request: Request) -> Generator[Response]:
@@ -350,7 +391,8 @@ class ExternalRun(SeparateProcess):
         except ModelFailed as error:
             shown = self._settings.parameters
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
-            values = {**shown, "seed": self._seed}
+            change = {f"intervention.{k}": v for k, v in self._settings.intervention.items()}
+            values = {**shown, **change, "seed": self._seed}
             problem = self._host.explained(error)
             given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
             lines = ["", given, *self._ways_out(problem, self._host.last_isolation)]

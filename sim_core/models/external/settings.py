@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from operator import not_
 from pathlib import Path
 from typing import Annotated, ClassVar, Literal
 
@@ -21,6 +22,7 @@ from pydantic import (
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
+from quorumlab.sim_core.models.external.intervention import checked_section
 from quorumlab.sim_core.models.external.variables import HydraSection
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
@@ -104,6 +106,13 @@ class ExternalSettings(ModelSettings):
         default_factory=dict
     )
     """Arguments passed to the model, apart from the seed."""
+    intervention: Added[
+        Annotated[
+            dict[str, JsonValue], WrapValidator(_allowing_infinity), AfterValidator(checked_section)
+        ]
+    ] = Field({}, exclude_if=not_)
+    """A change in mid-run. Before step number `step`, counted from 0, each other name is set as an attribute
+    of the model. With `apply: FILE.py:NAME`, that function is called with the model and these values instead."""
     parameter_file: Added[str | None] = None
     """A JSON, YAML, TOML, INI or Python file that the model reads. Each run gets a copy with its parameters."""
     templates: Added[Texts] = ()

@@ -5,4 +5,5 @@
 A seed gives a case (`cases`): a model (`sources`) made of `parts`, the file with its parameters
 (`holders`), its project (`projects`), and what the user does with it (`stories`). `judging` compares
 what `through_quorumlab` leaves with what `by_hand` leaves. It knows only what a user can see.
+Every fourth seed also has a study of `interventions`.
 """

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.commands.library_caches import install_caches
-from tests.support.model_oracle.stories import try_model
+from tests.support.model_oracle.stories import PARTS, try_model
 
 MODELS_PER_POOL = 250
 """A command never frees its garbage, because it expects its process to end."""
@@ -33,6 +33,7 @@ def main():
     parser.add_argument("first_seed", type=int)
     parser.add_argument("--processes", type=int, default=2)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep failing cases there")
+    parser.add_argument("--only", choices=PARTS, help="leave out the other part")
     options = parser.parse_args()
     seeds = range(options.first_seed, options.first_seed + options.count)
     broken, reached, n_failed, seconds = defaultdict(list), Counter(), 0, 0.0
@@ -40,7 +41,12 @@ def main():
         os.environ["TMPDIR"] = scratch  # for the copies that killed commands leave
         parent = (options.keep or Path(scratch, "cases")).resolve()
         parent.mkdir(parents=True, exist_ok=True)
-        attempt = partial(try_model, parent=parent, keep=options.keep is not None)
+        attempt = partial(
+            try_model,
+            parent=parent,
+            keep=options.keep is not None,
+            parts=[options.only] if options.only else PARTS,
+        )
         for n, verdict in enumerate(verdicts(seeds, attempt, options.processes), 1):
             seconds += verdict.wall_seconds
             reached.update(filter(None, [verdict.reached]))

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.support.commands.inline import own_environment
-from tests.support.model_oracle import guarded, judging, trees
+from tests.support.model_oracle import guarded, interventions, judging, trees
 from tests.support.model_oracle.by_hand import run_by_hand, run_script
 from tests.support.model_oracle.cases import compose
 from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
@@ -21,6 +21,8 @@ from tests.support.model_oracle.projects import build
 from tests.support.model_oracle.sources import sources
 from tests.support.model_oracle.through_quorumlab import Commands
 
+PARTS = ("stories", "interventions")
+"""Alone, the latter are drawn for every seed."""
 MAX_SHOWN = 2
 """Differences that are shown for each rule."""
 
@@ -40,17 +42,21 @@ class Verdict(NamedTuple):
         return "\n".join(lines)
 
 
-def try_model(seed, parent, *, keep=False):
+def try_model(seed, parent, *, keep=False, parts=PARTS):
     """Return the verdict on a seed's case. With `keep`, a failing one stays in `parent`."""
     began = time.monotonic()
     folder = Path(tempfile.mkdtemp(prefix=f"{seed}-", dir=parent)).resolve()
     story = Story(compose(seed), folder)
     with own_environment():
         try:
-            differences = list(story.tell())
-            if seed % ONE_IN == 0:
+            differences = list(story.tell()) if "stories" in parts else []
+            is_drawn = seed % interventions.ONE_IN == 2 or "stories" not in parts
+            if "interventions" in parts and is_drawn:
+                project = folder / "interventions" / "project"
+                differences += interventions.intervention_differences(seed, project)
+            if "stories" in parts and seed % ONE_IN == 0:
                 differences += collecting_differences(seed, folder / "collecting" / "project")
-            if seed % guarded.ONE_IN == 1:
+            if "stories" in parts and seed % guarded.ONE_IN == 1:
                 differences += guarded.differences(seed, folder / "guarded" / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried
             differences = [Difference("exception", traceback.format_exc())]

@@ -31,7 +31,9 @@ class MeasuredMain(MainFunction):
     def _loop(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
         del places
         yield from ("step = 0", "_clock.step(0)", f"while step < {self.steps}{going_on}:")
-        yield from (f"    {line}" for line in lines if line != NOTE_PROGRESS)
+        yield from (
+            f"    {line}" for line in (*self._intervention(), *lines) if line != NOTE_PROGRESS
+        )
         yield from ("    step += 1", "    _clock.step(step)")
 
     def _program(self) -> Lines:

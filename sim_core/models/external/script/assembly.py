@@ -20,6 +20,7 @@ from quorumlab.sim_core.models.external.script.parts import (
     starting,
 )
 from quorumlab.sim_core.models.external.worker import protocol
+from quorumlab.sim_core.models.external.worker.calling import intervention
 from quorumlab.sim_core.models.external.worker.reading import (
     cell_rules,
     report,
@@ -28,7 +29,7 @@ from quorumlab.sim_core.models.external.worker.reading import (
     units,
 )
 
-VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state")  # fmt: skip
+VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder")  # fmt: skip
 """Names that main functions use."""
 
 
@@ -44,8 +45,9 @@ MODULES = (
     text,
     report,
     protocol,
+    intervention,
 )
-"""The last two lend only a few names. No name is defined in two of the others."""
+"""The last three lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import keyword
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from quorumlab.sim_core.models.external.host import Host
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.calling.intervention import assignments
 from quorumlab.sim_core.models.external.worker.calling.seeds import PLAIN
 from quorumlab.sim_core.models.external.worker.commands import command_of
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
@@ -57,6 +59,8 @@ class MainFunction:
         yield from self._run()
 
     def _preparation(self) -> Lines:
+        if self.request.get("intervention", {}).get("apply"):
+            yield "start_folder = os.getcwd()"
         if binding_of(self.settings).is_python:
             yield from self._load_and_seed()
         elif self.settings.python:
@@ -195,10 +199,27 @@ class MainFunction:
         every = math.ceil(self.steps / MAX_REPORTED_STEPS)
         return f"step % {every} == 0" if every > 1 else "step"
 
+    def _intervention(self) -> Lines:
+        if (change := self.request.get("intervention")) is None:
+            return
+        if change["apply"] is not None:
+            values = f", **{as_literal(change['values'])}" * bool(change["values"])
+            lines = [f"function_in({change['apply']!r}, start_folder)(model{values})"]
+        else:
+            lines = [
+                f"model.{path} = {as_literal(value)}"
+                if path.isidentifier() and not keyword.iskeyword(path)
+                else f"assign(model, {path!r}, {as_literal(value)})"
+                for path, value in assignments(change["values"])
+            ]
+        if lines:
+            yield f"if step == {change['step']}:"
+            yield from (f"    {line}" for line in lines)
+
     def _loop(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
         yield "step = 0"
         yield f"while step < {self.steps}{going_on}:"
-        yield from (f"    {line}" for line in (*lines, "step += 1"))
+        yield from (f"    {line}" for line in (*self._intervention(), *lines, "step += 1"))
         report = f"report_step({', '.join(['step', 'METRICS', *places])})"
         is_always = self._is_reported() == "step"
         yield from (

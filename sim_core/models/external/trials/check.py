@@ -38,6 +38,10 @@ UNCHECKED = Doubt(
     "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
     advice="To repeat a whole run: quorumlab replay RUN",
 )
+OF_FOLLOWERS = (
+    " One of them started from a saved warm-up, which may lack some state. To rule that out, set"
+    " checkpoints=false and fresh=true."
+)
 OWN_WAY_TIMES, OWN_WAY_SECONDS = 20, 0.5
 """A model's own way may take this many times as long as its run, and at least this long."""
 STEP = "the step"
@@ -50,9 +54,19 @@ class Check:
     """The first steps and the results of one run, and their comparison."""
 
     def __init__(
-        self, settings: ExternalSettings, replicate: Replicate, host: Host, earlier: list[Values]
+        self,
+        settings: ExternalSettings,
+        replicate: Replicate,
+        host: Host,
+        earlier: list[Values],
+        *,
+        is_follower: bool = False,
     ) -> None:
-        """A resumed run passes its first steps from before its checkpoint."""
+        """A resumed run passes its first steps from before its checkpoint.
+
+        If it `is_follower`, it starts from another run's warm-up, which the script simulates too.
+        """
+        self._is_follower, self._change_step = is_follower, settings.intervention.get("step")
         self._settings, self._replicate, self._host = settings, replicate, host
         self._binding = binding_of(settings)
         self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
@@ -69,7 +83,8 @@ class Check:
     def verdict(self, done: Response, ask: Ask, *, may_run_more: bool) -> Details:
         """Return the run's details about the check, given its last response."""
         seconds = time.monotonic() - self._began
-        has_time = self._is_whole and may_run_more
+        # The model's own way to run would not make the intervention.
+        has_time = self._is_whole and may_run_more and self._change_step is None
         if seconds <= WHOLE_SECONDS and not self._is_resumed:
             self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
         details = self._by_script(done, ask) | {"seed_advice": seed_advice(self._binding)}
@@ -103,7 +118,7 @@ class Check:
             "not-reproducible",
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
             tuple(differences)[:SHOWN],
-            f"{seed_advice(self._binding)} To repeat one by hand: quorumlab replay RUN --script",
+            f"{seed_advice(self._binding)}{OF_FOLLOWERS * self._is_follower} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
 
@@ -139,6 +154,8 @@ class Check:
         own = {each[STEP]: each for each in self.steps}
         for response in steps:
             number, theirs = response["step"], response["metrics"]
+            if self._binding.read_again and number - 1 == self._change_step:
+                continue  # that row of Mesa's table is from between the change and its step
             ours, before = own.get(number, {}), own.get(number - 1, {})
             differing = _differing(ours, theirs, ours.keys() & done["metrics"].keys())
             if self._binding.read_again:  # the script shows Mesa's table, which is a step behind

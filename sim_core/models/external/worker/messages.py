@@ -9,7 +9,7 @@ from typing import Any, Literal, TypedDict
 
 from .protocol import Values
 
-Task = Literal["trial", "sample", "own_way", "spell", "script", "measure"]
+Task = Literal["trial", "sample", "intervention", "own_way", "spell", "script", "measure"]
 
 
 class Request(TypedDict, total=False):
@@ -22,6 +22,7 @@ class Request(TypedDict, total=False):
     classes: Values
     steps: int
     collect: Values
+    intervention: Values  # its `step`, `apply` and `values`
     isolation: str | None  # without one, `Host.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
     sent_at: float
@@ -35,6 +36,8 @@ class Request(TypedDict, total=False):
     saves: bool
     checkpoint_every: int | None
     resume: Values | None
+    warm_up_end: int | None  # the step of a checkpoint for other runs
+    weighs_warm_up: bool  # leave that out if it costs more than it saves
     # Parameters in files
     edits: dict[str, bytes]  # written into the private copy, and not sent
     has_edits: bool
@@ -42,6 +45,7 @@ class Request(TypedDict, total=False):
     constants: list[str]
     # Arguments of tasks
     own_way: Values
+    words: list[str]  # the names in the model's code
     taken: list[str]  # names that `spell` must avoid
     script: str
     order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`
@@ -64,6 +68,7 @@ class Response(TypedDict, total=False):
     done: bool
     length: int
     is_running: bool  # whether the model would go on
+    changed: list[str]  # by its intervention
     series: dict[str, list[float]]
     units: dict[str, str]
     source: str | None  # where the metrics were found
@@ -84,7 +89,7 @@ class Response(TypedDict, total=False):
     collections: int
     readings: list[Values]
     means: Values
-    found: Values  # by `spell` or `measure`
+    found: Values  # by `spell`, `measure` or `intervention`
 
 
 class Description(TypedDict, total=False):

@@ -15,6 +15,7 @@ from . import forking
 from .calling.adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .calling.arguments import describe, docstrings_of, parameters_of
 from .calling.facts import facts_of
+from .calling.intervention import Intervention
 from .calling.loading import (
     ImportedTwice,
     ImportWatch,
@@ -185,6 +186,12 @@ class PythonModel:
             assert isinstance(driver, Driver)
             if task == "trial":
                 yield {"done": True, "trial": try_out(driver, request["steps"])}
+            elif task == "intervention":
+                from .trials.intervention import objection  # only this task needs it
+
+                change = Intervention(**request["intervention"], folder=str(self.folder))
+                found = {"objection": objection(driver, change, request["words"])}
+                yield {"done": True, "found": found}
             elif task == "sample":
                 yield sample_tables(driver, request["steps"]) | {"done": True}
             else:
@@ -210,7 +217,11 @@ class PythonModel:
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         started = adapter.start(given, request)
         if isinstance(started, Driver):
-            yield from gathered(run_steps(started, request, self.module_name))
+            asked = request.get("intervention")
+            change = Intervention(**asked, folder=str(self.folder)) if asked else None
+            yield from gathered(run_steps(started, request, self.module_name, change))
+            if started.changed is not None:
+                end["changed"] = started.changed
             report, metrics = started.report, started.final()
             keep(report, started.tables())
             end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}

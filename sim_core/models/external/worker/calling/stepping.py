@@ -59,6 +59,8 @@ class Driver:
     """Whether the attributes that stand in for metrics include dictionaries. Up to 0.5.0, they did not."""
     falls_back = False
     """Whether the model reports nothing, so that its attributes are read."""
+    changed: list[str] | None = None
+    """What the run's intervention has changed, once it has been made."""
 
     def __init__(
         self,

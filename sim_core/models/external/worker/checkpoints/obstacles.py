@@ -16,6 +16,8 @@ Named = tuple[str, Any]
 STARTS_OVER = (
     "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved:"
 )
+NOT_SHARED, OWN_WARM_UP = "warm-up-not-shared", "Each run simulates its own warm-up, because"
+"""Code and first words of the warnings that say so."""
 SAVE_YOURSELF = "give the model save(), which returns its state as bytes, and load(state)"
 MAX_PATH = 120
 MAX_KEY = 30

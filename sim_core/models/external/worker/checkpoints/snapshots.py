@@ -2,6 +2,9 @@
 
 The checkpoint of a step is a snapshot from a few steps earlier, and evidence of the steps since.
 A resumed run must repeat them exactly. So nothing is simulated beyond a checkpoint to make it.
+
+A run with an intervention also takes a checkpoint at that step, before the change. Other runs resume from
+it, and make their own change.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ import io
 import json
 import os
 import random
+import resource
 import stat
 import time
 import zlib
@@ -22,6 +26,7 @@ from functools import partial
 from typing import IO, Any
 
 from .. import opened
+from ..calling.intervention import Intervention, function_in
 from ..calling.loading import own_modules
 from ..calling.stepping import Driver
 from ..generators import generator_states, set_generator_states, state_of
@@ -33,7 +38,7 @@ from ..reading.collectors import collectors_of
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .idle_objects import other_threads_run
-from .obstacles import SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
+from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .relocation import place, relocated
 from .spatial_index import refusing_emptied
 
@@ -46,6 +51,15 @@ AHEAD_SECONDS = 0.5
 """How long a model may go on while the engine has not taken its checkpoints."""
 IN_FILE = b""
 """Stands for a snapshot that is too large for a response."""
+SLIGHT_SECONDS = 0.1
+"""A warm-up is shared, however short it is, if saving and loading it take less processor time than this."""
+NOT_WORTH_IT = doubt(
+    NOT_SHARED,
+    f"{OWN_WARM_UP} that is quicker than to save and load the model",
+    advice="To share it all the same, set checkpoints=true.",
+)
+OF_THE_DRIVER = ("length", "report", "members", "changed")
+"""What is kept beside the bytes of a model that saves itself."""
 MAX_NAMED_SETS = 3
 SAVED, FAILED, WARNED = range(3)
 """Exit codes of the process that takes a snapshot."""
@@ -54,13 +68,21 @@ SAVED, FAILED, WARNED = range(3)
 class Schedule:
     """Decides when to take a snapshot."""
 
-    def __init__(self, every: int | None, horizon: int, now: float) -> None:
-        self.every, self.horizon = every, horizon
+    def __init__(
+        self, every: int | None, horizon: int, now: float, warm_up_end: int | None = None
+    ) -> None:
+        self.every, self.horizon, self.warm_up_end = every, horizon, warm_up_end
         self._began, self._due = now, now + FIRST_SECONDS
         self._cost = 0.0
 
     def checkpoint_after(self, step: int, now: float) -> int | None:
         """Return the step of the checkpoint that needs a snapshot after this step, if any."""
+        due = self._for_itself(step, now)
+        if self.warm_up_end is not None and step < self.warm_up_end <= step + CHECKED_STEPS:
+            return min(self.warm_up_end, due or self.warm_up_end)
+        return due
+
+    def _for_itself(self, step: int, now: float) -> int | None:
         end = min(step + CHECKED_STEPS, self.horizon)
         if self.every:
             due = min(step - step % self.every + self.every, self.horizon)
@@ -74,31 +96,41 @@ class Schedule:
         self._due = now + max(FIRST_SECONDS, self._cost / TIME_SHARE)
 
 
-def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Response]:
+def run_steps(
+    driver: Driver, request: Request, module: str, change: Intervention | None = None
+) -> Iterator[Response]:
     """Yield the metrics of each step until the model stops, and checkpoints."""
     if request["resume"] is not None:
-        _resume(driver, request["resume"], module)
+        _resume(driver, request["resume"], module, change)
         yield {"resumed": True}
-    schedule = Schedule(request["checkpoint_every"], request["steps"], time.monotonic())
+    began = awaited_at = time.monotonic()
+    warm_up_end = request.get("warm_up_end")
+    schedule = Schedule(request["checkpoint_every"], request["steps"], began, warm_up_end)
     saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
-    awaited_at = time.monotonic()
     while driver.length < request["steps"] and driver.running:
         now = time.monotonic()
+        if saves and change and change.apply and driver.length > change.step:
+            saves = not _saves_itself(
+                driver.model
+            )  # its save() may lack what the function has done
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
-            take = partial(_snapshot, driver, module, has_threads=other_threads_run())
-            can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
-            try:
-                taken = _in_fork(take) if can_fork else take()
-            except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
-                taken = _failure(str(error))
-            if isinstance(taken, bytes):
-                snapshot, evidence = taken, []
-            else:
+            used = _processor_seconds()
+            taken = _take_snapshot(driver, module, can_fork=request["isolation"] == "fork")
+            cost = 2 * (_processor_seconds() - used)  # loading takes about as long
+            is_weighed = due == warm_up_end and request["weighs_warm_up"] and not request["resume"]
+            if not isinstance(taken, bytes):
                 state_file.discard()
-                driver.report.warn(taken)
+                is_warm_up = driver.length < (warm_up_end or 0)
+                driver.report.warn(_of_warm_up(taken) if is_warm_up else taken)
                 saves, due = False, None
+            elif is_weighed and cost > max(SLIGHT_SECONDS, now - began):
+                state_file.discard()
+                driver.report.warn(NOT_WORTH_IT)
+                schedule.warm_up_end = due = None
+            else:
+                snapshot, evidence = taken, []
             schedule.taken(now, time.monotonic())
-        metrics = driver.step()
+        metrics = _step(driver, change)
         yield {"step": driver.length, "metrics": metrics}
         if due is not None:
             evidence.append(_evidence(driver.model, metrics))
@@ -116,6 +148,33 @@ def run_steps(driver: Driver, request: Request, module: str) -> Iterator[Respons
             due = None
     if due is not None:  # the model has stopped before
         state_file.discard()
+
+
+def _step(driver: Driver, change: Intervention | None) -> Values:
+    if change is not None and driver.length == change.step:
+        change.make(driver)
+    return driver.step()
+
+
+def _processor_seconds() -> float:
+    """Return the time of this process and its ended children. Unlike the clock, it ignores other load."""
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.process_time() + children.ru_utime + children.ru_stime
+
+
+def _of_warm_up(warning: Values) -> Values:
+    """Return why a model cannot be saved, with what that means for a study of interventions."""
+    start = f"{OWN_WARM_UP} the model cannot be saved:"
+    return warning | {"code": NOT_SHARED, "message": warning["message"].replace(STARTS_OVER, start)}
+
+
+def _take_snapshot(driver: Driver, module: str, *, can_fork: bool) -> bytes | Values:
+    """Do what `_snapshot` does, in a child process if that is possible."""
+    take = partial(_snapshot, driver, module, has_threads=other_threads_run())
+    try:
+        return _in_fork(take) if can_fork and not _saves_itself(driver.model) else take()
+    except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
+        return _failure(str(error))
 
 
 def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
@@ -174,7 +233,7 @@ def _state(driver: Driver, own: set[str]) -> Values:
     if isinstance(saved, (bytes, bytearray, memoryview)):
         state = {
             "saved": bytes(saved),
-            "driver": {"length": driver.length, "report": driver.report, "members": driver.members},
+            "driver": {name: getattr(driver, name) for name in OF_THE_DRIVER},
             "collected": {
                 name: {key: vars(each)[key] for key in DATA if key in vars(each)}
                 for name, each in collectors_of(driver.model).items()
@@ -187,7 +246,7 @@ def _state(driver: Driver, own: set[str]) -> Values:
     return state
 
 
-def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
+def _resume(driver: Driver, checkpoint: Values, module: str, change: Intervention | None) -> None:
     """Put a new model into the state of a checkpoint.
 
     Raises:
@@ -195,6 +254,13 @@ def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
     """
     header, _, snapshot = base64.b64decode(checkpoint["state"]).partition(b"\n")
     then = json.loads(header)
+    if change is not None and change.step < checkpoint["step"] - len(then["evidence"]):
+        if change.apply is not None:
+            function_in(change.apply, change.folder)  # the state may hold objects of its module
+        elif _saves_itself(driver.model):
+            change.make(
+                driver
+            )  # its save() may leave out an attribute that it takes for a constant
     if snapshot == IN_FILE:
         if not _saves_itself(driver.model):
             _release_model(driver)
@@ -205,7 +271,7 @@ def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
         state = _loaded(here)
         _restore(driver, state)
     for expected in then["evidence"]:
-        if _evidence(driver.model, driver.step()) != expected:
+        if _evidence(driver.model, _step(driver, change)) != expected:
             raise Unusable(f"a restored run takes other steps{_cause(driver, state, module)}")
 
 

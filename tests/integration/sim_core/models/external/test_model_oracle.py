@@ -33,7 +33,7 @@ SLOW = (784, 1075, 2794, 5200149)
     "seed", [pytest.param(seed, marks=[pytest.mark.nightly] * (seed in SLOW)) for seed in SEEDS]
 )
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
-    verdict = try_model(seed, tmp_path, keep=True)
+    verdict = try_model(seed, tmp_path, keep=True, parts=["stories"])  # see test_interventions.py
     if verdict.differences:
         pytest.fail(f"{verdict}\nmake oracle MODELS=1 SEED={seed}", pytrace=False)
 

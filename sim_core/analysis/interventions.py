@@ -1,0 +1,150 @@
+"""What the runs of a user's model say about their interventions: when they began, and whether they worked.
+
+An assignment can succeed and do nothing. If the agents have copied `model.tax` when they were made, they
+never see the new value. No single run shows that, but two runs do: with the same seed and another tax,
+their results are the same to the last digit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.hashing import canonical_json
+from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.metrics.names import COST, RESOURCES
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.doubts import Doubt
+
+SECTION, APPLY = "intervention", "apply"
+COPIED = Doubt(
+    "intervention-without-effect",
+    "Setting {subjects} changes no result on any seed. The model may have copied that attribute "
+    "earlier, as into its agents",
+    advice="To change the copies too, use a function: intervention.apply=FILE.py:NAME.",
+)
+IDLE_FUNCTION = Doubt(
+    "intervention-without-effect",
+    "{subjects} changes no result on any seed",
+    advice="The model may have copied what it sets earlier. Let it change the copies too.",
+)
+
+
+def change_step(run: RunRecord) -> int | None:
+    """Return the step of a run's intervention, if it is a user's model and has one."""
+    if SECTION not in run.config:
+        return None
+    model = StoredWarmUps.of(stored_model(run.config["model"]))
+    return model.warm_up_of(_identity(run)).end
+
+
+def _identity(run: RunRecord) -> Mapping[str, Any]:
+    return {**run.config, DRAWN: run.drawn} if run.drawn else run.config
+
+
+def change_steps(runs: Sequence[RunRecord]) -> list[int]:
+    """Return the steps at which interventions begin within the runs, in ascending order."""
+    configs = {(run.label, run.draw): run for run in runs if SECTION in run.config}
+    steps = ((change_step(run), run.horizon) for run in configs.values())
+    return sorted({step for step, horizon in steps if step is not None and step < horizon})
+
+
+def first_change(runs: Sequence[RunRecord]) -> int:
+    """Return the step from which on an answer is about. Without interventions, that is 0."""
+    return next(iter(change_steps(runs)), 0)
+
+
+def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
+    """Yield warnings of interventions that runs have not reached, or that have changed nothing."""
+    if not any(SECTION in run.config for run in runs):
+        return
+    finished = [run for run in runs if run.state == State.FINISHED]
+    planned = [(run, step) for run in finished if (step := change_step(run)) is not None]
+    if missed := [(run, step) for run, step in planned if run.details.get(LENGTH, 0) <= step]:
+        advice = "They count with their results all the same."
+        if all(run.horizon <= step for run, step in missed):
+            advice = "Raise simulation.steps, or write intervention.step=null for never."
+        text = f"{len(missed):,} of {len(planned):,} runs ended before their intervention"
+        yield Doubt("intervention-not-reached", text, advice=advice)
+    if any(run.details.get("reproducible") is False for run in finished):
+        return  # its results differ anyway
+    if planned and (idle := _without_effect([_Treated.of(run) for run in finished])):
+        functions = tuple(name for name in idle if ":" in name)
+        attributes = tuple(name for name in idle if ":" not in name)
+        for doubt, names in ((COPIED, attributes), (IDLE_FUNCTION, functions)):
+            if names:
+                yield Doubt(doubt.code, doubt.message, names, doubt.advice)
+
+
+class _Treated(NamedTuple):
+    """A run, and what its intervention has really changed."""
+
+    run: RunRecord
+    start: str
+    """The same for runs that differ in nothing but their intervention."""
+    changes: dict[str, str]
+    """Step and value, by attribute or function. To assign the value that is there already is no change."""
+
+    @classmethod
+    def of(cls, run: RunRecord) -> _Treated:
+        identity, step = _identity(run), change_step(run)
+        model = StoredWarmUps.of(stored_model(run.config["model"]))
+        start = canonical_json([model.warm_up_of(identity).settings, run.pairing, run.horizon])
+        changes = {}
+        for name in run.details.get("changed", ()):
+            if name == APPLY:
+                changes[run.config[SECTION][APPLY]] = repr(run.config[SECTION])
+            else:
+                changes[name] = repr([step, stored_setting(identity, f"{SECTION}.{name}")])
+        return cls(run, start, changes)
+
+
+def _without_effect(runs: Sequence[_Treated]) -> list[str]:
+    """Return the attributes and functions that have been varied, and never with an effect."""
+    names = list(dict.fromkeys(name for each in runs for name in each.changes))
+    if _has_effect(runs, names) is False:  # also if they were only varied together
+        return names
+    return [name for name in names if _has_effect(runs, [name]) is False]
+
+
+def _has_effect(runs: Sequence[_Treated], names: Sequence[str]) -> bool | None:
+    """Compare the runs that differ only in these changes. None means that there are no such runs."""
+    first: dict[str, _Treated] = {}
+    found = None
+    for each in runs:
+        others = sorted(pair for pair in each.changes.items() if pair[0] not in names)
+        other = first.setdefault(repr([each.start, others]), each)
+        if other.changes != each.changes:
+            if _differ(each, other):
+                return True
+            found = False
+    return found
+
+
+def _differ(one: _Treated, other: _Treated) -> bool:
+    """Return whether two runs have different results. A metric that only repeats an attribute is none."""
+    echoes = {name.rpartition(".")[2].lower() for name in (*one.changes, *other.changes)}
+    ignored = {*RESOURCES, COST} if one.run.meanings.has_cost else {*RESOURCES}
+    a, b = one.run, other.run
+    for name in {*a.metrics, *b.metrics} - ignored:
+        if name.rpartition(".")[2].lower() in echoes and _is_echo(name, one, other):
+            continue
+        if a.metrics.get(name) != b.metrics.get(name):
+            return True
+        if name in a.courses and name in b.courses and a.courses[name][:2] != b.courses[name][:2]:
+            return True  # they end alike, as two outbreaks do, but have come there in other ways
+    return False
+
+
+def _is_echo(metric: str, *runs: _Treated) -> bool:
+    """Return whether a metric ends at the value that was assigned, in each of the runs that has set it."""
+    return all(
+        each.run.metrics.get(metric) == stored_setting(_identity(each.run), f"{SECTION}.{name}")
+        for each in runs
+        for name in each.changes
+        if name.rpartition(".")[2].lower() == metric.rpartition(".")[2].lower()
+    )

@@ -1,0 +1,180 @@
+"""Change a model between two steps.
+
+A run must give what this loop gives:
+
+    for t in range(500):
+        if t == 400:
+            model.tax = tax              # or, with `apply`: lockdown(model, **values)
+        model.step()
+
+The script of a run gets copies of `assign` and `function_in`, so these need only the standard library.
+"""
+
+from __future__ import annotations
+
+import importlib
+import os
+import random
+import sys
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..protocol import Unusable, Values
+from ..reading.collections_log import catch_up
+
+if TYPE_CHECKING:
+    from .stepping import Driver
+
+APPLY = "apply"
+
+
+class NoSuchAttribute(Unusable):
+    """A dotted name leads nowhere. It has reached `holder`, which lacks `name`."""
+
+    def __init__(self, path: str, holder: Any, name: str) -> None:
+        import difflib  # few runs need it
+
+        self.path, self.holder, self.name = path, holder, name
+        names = map(str, holder) if isinstance(holder, Mapping) else dir(holder)
+        public = [each for each in names if not each.startswith("__")]
+        near = difflib.get_close_matches(name, public, n=1, cutoff=0.55)
+        above = path[: f".{path}.".index(f".{name}.")]
+        advice = f"Did you mean intervention.{above}{near[0]}?" if near else _settable(holder)
+        what = "key" if isinstance(holder, Mapping) else "attribute"
+        owner = above.removesuffix(".") or type(holder).__name__
+        super().__init__(f"intervention.{path}: {owner} has no {what} {name!r}. {advice}")
+
+
+def _settable(holder: Any) -> str:
+    own = holder if isinstance(holder, Mapping) else getattr(holder, "__dict__", {})
+    plain = (bool, int, float, str)
+    names = [str(k) for k, v in own.items() if isinstance(v, plain) and str(k)[:1] != "_"]
+    found = f"It has {', '.join(names[:12])}. " if names else ""
+    return f"{found}For any other change, use intervention.apply=FILE.py:FUNCTION"
+
+
+class Intervention(NamedTuple):
+    """The change that a request asks for."""
+
+    step: int
+    apply: str | None
+    """`FILE.py:NAME` or `MODULE:NAME`."""
+    values: Values
+    folder: str
+    """Where the run has started. The model may have left it since."""
+
+    def make(self, driver: Driver) -> None:
+        """Change the model, and note in its driver what has changed.
+
+        Raises:
+            NoSuchAttribute: Python would add it, and the model would never read it.
+        """
+        for collector in driver.collectors:
+            catch_up(
+                collector.collector, driver.model
+            )  # while its agents are as they were collected
+            collector.current = (
+                None  # what it collects next may differ from the end of the last step
+            )
+        if self.apply is not None:
+            function_in(self.apply, self.folder)(driver.model, **self.values)
+            driver.changed = [APPLY]
+        else:
+            driver.changed = []
+            for path, value in assignments(self.values):
+                if not _is_same(value_at(driver.model, path), value):
+                    driver.changed.append(path)
+                assign(driver.model, path, value)
+
+
+def assignments(values: Values, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the dotted name of each value.
+
+    >>> list(assignments({"tax": 0.1, "bank": {"rate": 2, "days": [1, 5]}}))
+    [('tax', 0.1), ('bank.rate', 2), ('bank.days', [1, 5])]
+    """
+    for name, value in values.items():
+        if isinstance(value, dict) and value:
+            yield from assignments(value, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}", value
+
+
+def value_at(model: Any, path: str) -> Any:
+    """Return what a dotted name stands for.
+
+    Raises:
+        NoSuchAttribute: there is nothing.
+    """
+    found = model
+    for name in path.split("."):
+        try:
+            found = member_of(found, name)
+        except (AttributeError, LookupError) as error:  # noqa: PERF203 - it names the part
+            raise NoSuchAttribute(path, found, name) from error
+    return found
+
+
+def _is_same(old: Any, new: Any) -> bool:
+    is_plain = isinstance(old, (bool, int, float, str, type(None)))
+    return is_plain and bool(old == new)
+
+
+def key_in(holder: Any, name: str) -> Any:
+    """Return the key or index that a name stands for in a dictionary or a list, or else None."""
+    if isinstance(holder, Mapping):
+        return next((key for key in holder if str(key) == name), None)
+    return int(name) if name.isdecimal() else None
+
+
+def member_of(holder: Any, name: str) -> Any:
+    """Return an item or an attribute."""
+    key = key_in(holder, name)
+    return getattr(holder, name) if key is None else holder[key]
+
+
+def assign(model: Any, path: str, value: Any) -> None:
+    """Set an attribute such as `bank.rate`. Its parts may also be keys or indices."""
+    *above, name = path.split(".")
+    holder = model
+    for part in above:
+        holder = member_of(holder, part)
+    key = key_in(holder, name)
+    if key is None:
+        setattr(holder, name, value)
+    else:
+        holder[key] = value
+
+
+def function_in(place: str, folder: str) -> Any:
+    """Import `FILE.py:NAME` or `MODULE:NAME`. What the import seeds or draws does not affect the run."""
+    location, _, name = place.rpartition(":")
+    numpy = sys.modules.get("numpy.random")
+    states = random.getstate(), numpy and numpy.get_state()
+    if location.endswith(".py"):
+        found = module_at(os.path.normpath(os.path.join(folder, location)))  # noqa: PTH118
+    else:
+        found = importlib.import_module(location)
+    random.setstate(states[0])
+    if numpy:
+        numpy.set_state(states[1])
+    for part in name.split("."):
+        found = getattr(found, part)
+    return found
+
+
+def module_at(file: str) -> Any:
+    """Return the module of a file. One that the model has imported is not executed again."""
+    for module in list(sys.modules.values()):
+        if getattr(module, "__dict__", {}).get("__file__") == file:
+            return module
+    folder, name = os.path.split(file.removesuffix(".py"))
+    while os.path.isfile(f"{folder}/__init__.py"):  # noqa: PTH113
+        folder, package = os.path.split(folder)
+        name = f"{package}.{name}"
+    if folder not in sys.path:
+        sys.path.append(folder)
+    module = importlib.import_module(name)
+    if not os.path.samefile(getattr(module, "__file__", None) or folder, file):  # noqa: PTH121
+        raise ImportError(f"{name}.py has the same name as another Python module: rename it")
+    return module

@@ -1,0 +1,90 @@
+"""Let a run start from the warm-up of another run.
+
+Runs that differ only in their intervention are alike until the earlier intervention. With
+
+    intervention.step=400 intervention.tax=0,0.01,0.05 simulation.steps=500
+
+a seed has three runs, whose first 400 steps are the same. These steps are the *warm-up*.
+
+1. The first run, the *leader*, simulates all 500 steps, and takes a checkpoint before step 400.
+2. The others, its *followers*, wait until that checkpoint is in the ledger (`waves`).
+3. Each follower gets a copy of the leader's series up to there, with hashes of its own, and resumes
+   from the leader's checkpoint as an interrupted run would from its own (`branch_off`).
+
+So a follower is a complete run, which can be verified, extended and deleted by itself. The ledger keeps
+the leader's checkpoint, and a policy that is added later starts from it too.
+
+The built-in model shares steps in the same way, but passes them on within a batch (see `batch.py`),
+because its runs take milliseconds and advance together. A user's runs may take hours. Through the ledger,
+they can follow on any worker, after a kill, and on another day.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from quorumlab.sim_core.model_interface.capabilities import Branching
+from quorumlab.sim_core.model_interface.simulation import Arrays
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.runs.batch import as_steps_of, rehashed, shared_steps
+from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
+from quorumlab.sim_core.runs.hash_chain import first_hash
+from quorumlab.sim_core.runs.series import Series, encode_values
+from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+
+MOST_LEADERS = 8
+"""Of one seed. Each makes the later runs wait, which costs more than a few steps that are repeated."""
+
+
+class Branch(NamedTuple):
+    """What a follower takes over."""
+
+    steps: Segment
+    """The warm-up as its own first steps. It has no checkpoint, since the leader's is stored already."""
+    checkpoint: bytes
+    """To resume from."""
+
+
+def warm_up_end(spec: RunSpec) -> int | None:
+    """Return the step of the checkpoint that a run stores for others, if there is one."""
+    if not StoredWarmUps.of(spec.model).stores_warm_ups:
+        return None
+    return Branching.of(spec.model).change_step(spec.resolved().config)
+
+
+def waves(group: Sequence[RunSpec]) -> list[list[RunSpec]]:
+    """Split runs with a common warm-up into waves. Each wave waits for the last run of the one before.
+
+    Runs with interventions at steps 200, 200, 400 and 400 give the waves [200], [200, 400] and [400].
+    """
+    ends = {spec.run_key: shared_steps(spec.resolved()) for spec in group}
+    steps = sorted({end for end in ends.values() if 0 < end < group[0].steps})
+    without_leader = set(steps[:: max(1, math.ceil(len(steps) / MOST_LEADERS))])
+    found: list[list[RunSpec]] = [[]]
+    for spec in sorted(group, key=lambda spec: ends[spec.run_key]):
+        found[-1].append(spec)
+        if ends[spec.run_key] in without_leader:
+            without_leader.remove(ends[spec.run_key])
+            found.append([])
+    return [wave for wave in found if wave]
+
+
+def branch_off(spec: RunSpec, leader: Checkpoint, series: Series, state: Arrays) -> Branch | None:
+    """Return the start of a follower, given the leader's series up to its checkpoint.
+
+    `state` is what the model has made of the leader's. None means that the series were changed after
+    they were stored: their hash is not that of the checkpoint. A copy would hide this behind new hashes.
+    """
+    texts = {
+        name: encode_values([*values.tolist(), *[math.nan] * (leader.step - len(values))])
+        for name, values in series.items()
+    }
+    steps = Segment(leader.run_key, 0, leader.step, leader.head, (), {}, None, {}, is_last=False)
+    steps = replace(steps, series=texts)
+    if rehashed(steps, spec.model, first_hash(leader.run_key))[1] != leader.head:
+        return None
+    own = as_steps_of(steps, spec, first_hash(spec.run_key))
+    return Branch(own, encode(Checkpoint(spec.run_key, leader.step, own.head, state)))

@@ -1,0 +1,131 @@
+"""Find the stored warm-up from which a run can start. `sim_core/runs/warm_ups.py` explains the idea."""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from sqlalchemy import func, select
+
+from quorumlab.sim_core.errors import CheckpointMismatch, LedgerFailed
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.series import read_series
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS, RUNS
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.runs.checkpoints import Stored, decode
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.signatures import verified
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.warm_ups import Branch, branch_off
+from quorumlab.tasks.session import Session
+
+LOG = logging.getLogger("quorumlab.runs")
+
+
+class _Leader(NamedTuple):
+    """An attempt that has a checkpoint within its warm-up."""
+
+    run: int
+    run_key: str
+    end: float
+    """Its later checkpoints hold its own intervention."""
+    version: str
+
+
+class WarmUps:
+    """The attempts with a checkpoint that others can start from. Batches use it from their threads.
+
+    The ledger has no column for a warm-up. So it is read once, and batches add what they store later.
+    """
+
+    def __init__(self, session: Session, model: Model) -> None:
+        """Read the attempts of a model that have a checkpoint."""
+        self._session, self._model = session, StoredWarmUps.of(model)
+        self._leaders = defaultdict[str, dict[int, _Leader]](dict)
+        """By the hash of the warm-up's settings, seed and replicate."""
+        # `fresh=true` says that results have changed although no file has. Files then prove nothing.
+        experiments = session.ledger.experiments()
+        self._trusts_other_versions = not any(each.config.get("fresh") for each in experiments)
+        first_steps = select(CHECKPOINTS.c.run, func.min(CHECKPOINTS.c.step).label("step"))
+        first = first_steps.group_by(CHECKPOINTS.c.run).subquery().c
+        columns = (RUNS.c[name] for name in ("id", "run_key", "config", "seed", "replicate"))
+        attempts = select(*columns, first.step).where(
+            RUNS.c.id == first.run,
+            RUNS.c.config["model"].as_string() == model.name,
+            RUNS.c.model_version == model.version(),
+            RUNS.c.state != State.QUARANTINED,
+        )
+        with session.ledger.reading() as connection:
+            for run, run_key, identity, seed, replicate, step in connection.execute(attempts):
+                self._add(run, run_key, identity, (seed, replicate), step)
+
+    def note(self, run: int, spec: RunSpec, step: int) -> None:
+        """Learn that an attempt has stored a checkpoint."""
+        self._add(run, spec.run_key, spec.identity, (spec.seed, spec.replicate), step)
+
+    def _add(
+        self, run: int, run_key: str, identity: Mapping[str, Any], seed: tuple[int, int], step: int
+    ) -> None:
+        settings, end, version = self._model.warm_up_of(identity)
+        leader = _Leader(run, run_key, math.inf if end is None else end, version)
+        if step <= leader.end:
+            self._leaders[content_hash([settings, *seed])][run] = leader
+
+    def branch_for(self, spec: RunSpec) -> Branch | None:
+        """Return the longest stored warm-up as the start of a run, or None if it must start at step 0."""
+        for leader, place, is_same_version in self._candidates(spec):
+            try:
+                branch = self._branch(spec, leader, place, is_same_version=is_same_version)
+            except (CheckpointMismatch, LedgerFailed) as error:
+                LOG.warning("the warm-up of run %s is not used: %s", leader.run_key[:12], error)
+                continue
+            if branch is not None:
+                LOG.debug("starts from step %d of run %s", branch.steps.next_step, leader.run_key)
+                return branch
+        return None
+
+    def _candidates(self, spec: RunSpec) -> Iterator[tuple[_Leader, Stored, bool]]:
+        """Yield the checkpoints within a run's warm-up: the latest step first, then its own version."""
+        settings, end, version = self._model.warm_up_of(spec.identity)
+        last = spec.steps - 1  # a run gets its results from steps of its own
+        last = last if end is None else min(end, last)
+        known = dict(self._leaders.get(content_hash([settings, spec.seed, spec.replicate]), {}))
+        leaders = {
+            run: leader
+            for run, leader in known.items()
+            if leader.run_key != spec.run_key  # it is simulated again for a reason
+            and (leader.version == version or self._trusts_other_versions)
+        }
+        if not leaders:
+            return
+        found = [
+            (step, leaders[run].version == version, run, place)
+            for run, places in self._session.ledger.checkpoints_of(list(leaders)).items()
+            for step, place in places
+            if 0 < step <= min(last, leaders[run].end)
+        ]
+        for _, is_same_version, run, place in sorted(found, key=lambda c: c[:3], reverse=True):
+            yield leaders[run], place, is_same_version
+
+    def _branch(
+        self, spec: RunSpec, leader: _Leader, place: Stored, *, is_same_version: bool
+    ) -> Branch | None:
+        session, key = self._session, leader.run_key
+        content = verified(session.checkpoints.read(place), key, spec.model, place.name)
+        checkpoint = decode(content, key, spec.model, source=place.name)
+        state = self._model.state_for_branch(
+            spec.config, checkpoint.state, is_same_version=is_same_version
+        )
+        if state is None:
+            return None
+        series = dict(read_series(session.ledger, {leader.run: checkpoint.step}))
+        branch = branch_off(spec, checkpoint, series.get(leader.run, {}), state)
+        if branch is None:
+            raise CheckpointMismatch(
+                path=place.name, expected="the hash of the run's stored steps", found="another"
+            )
+        return branch
