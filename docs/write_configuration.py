@@ -85,7 +85,8 @@ def own_model() -> Iterator[str]:
     """Yield the keys that only a user's model has, and its defaults for the shared ones."""
     schema = ExternalExperiment.model_json_schema()
     values: Any = OmegaConf.to_container(OmegaConf.load(CONF / "model" / "external.yaml"))
-    shared = NetworkExperiment.model_fields.keys() - {"metrics"}  # same name, another meaning
+    # These two have the same name there, and another meaning.
+    shared = NetworkExperiment.model_fields.keys() - {"metrics", "intervention"}
     own = {name: field for name, field in schema["properties"].items() if name not in shared}
     rows = table("", schema | {"properties": own}, values, schema["$defs"])
     yield "\n".join([HEAD, *map(str, rows)])
