@@ -65,6 +65,16 @@ class InterventionArgument:
         columns = dict(self._columns)
         if self._functions:
             pairs = zip(self._labels, self._functions, strict=True)
-            columns[APPLY_KEY] = [places.get(label) or model_text(each) for label, each in pairs]
+            columns[APPLY_KEY] = [places.get(label) or _place_of(each) for label, each in pairs]
         given = ([Given(key, value) for value in values] for key, values in columns.items())
         return list(itertools.product(*given))
+
+
+def _place_of(function: Any) -> str | None:
+    if callable(function) and not hasattr(function, "__qualname__"):
+        raise ConfigurationError(
+            f"expected a function, not {shortened(repr(function))}. Pass the function itself, and "
+            "its other arguments beside it in the dictionary",
+            key=APPLY_KEY,
+        )
+    return model_text(function)

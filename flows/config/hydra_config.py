@@ -45,8 +45,9 @@ PLAIN = re.compile(
 """An override of one number or word, or of the text that `--model` or `--python` gives."""
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
+INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|intervention|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set)(\.|=\{)"
 )
 _times: dict[object, str] = {}
@@ -159,7 +160,8 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
         HydraException: as `hydra.compose` does.
     """
     given = [word for word in overrides if isinstance(word, Given)]
-    overrides = adding_parameters([word for word in overrides if not isinstance(word, Given)])
+    typed = [word for word in overrides if not isinstance(word, Given)]
+    overrides = adding_parameters(_adding_attributes(config_name, typed))
     foreign = [w for w in overrides if w.startswith("+") and is_foreign(w)]
     overrides = [word for word in overrides if word not in foreign]
     others = tuple(word for word in overrides if not _is_plain(word))
@@ -187,6 +189,17 @@ def _is_plain(override: str) -> bool:
         return False
     key = override.partition("=")[0]
     return "." in key or not current_planning_cache().once(f"choices {key}", partial(files_of, key))
+
+
+def _adding_attributes(config_name: str, overrides: Sequence[str]) -> list[str]:
+    """Let `intervention.` take any names for a user's model. Those of other models are Hydra's to check."""
+    others = [word for word in overrides if not INTERVENTION.match(word)]
+    if (
+        len(others) == len(overrides)
+        or unresolved(config_name, others).values.get("model") != "external"
+    ):
+        return list(overrides)
+    return [f"++{word.lstrip('+')}" if INTERVENTION.match(word) else word for word in overrides]
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:
@@ -294,7 +307,7 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
     provide_plugins(overrides)
-    sys.argv = ["quorumlab", *adding_parameters(overrides)]
+    sys.argv = ["quorumlab", *adding_parameters(_adding_attributes(config_name, overrides))]
 
     @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
     def show(config: object) -> None:

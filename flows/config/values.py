@@ -35,6 +35,7 @@ from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
 from quorumlab.sim_core.models.external.intervention import APPLY_KEY, SECTION, note_functions
+from quorumlab.sim_core.models.external.variables import ENV_SET
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within, sources_in
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
@@ -152,26 +153,36 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
 def _drop_variable_named_intervention(
     values: dict[str, Any], config_name: str, overrides: Sequence[str]
 ) -> None:
-    """Up to 0.5.0, `intervention` was free as a name for a user's own variable. It still is, if used so."""
+    """Up to 0.5.0, `intervention` was free as a name for a user's own variable. It still is, if used so.
+
+    Such a variable had to be added with `+` or in a file, and something had to refer to it. One with a
+    `step` could as well be an intervention. It counts as a variable only if the model gets its value.
+    """
     texts = texts_in(unresolved(config_name, overrides).values)
     users = [
         key
         for key, text in texts.items()
         if not is_within(key, [SECTION])
-        and any(is_within(s, [SECTION]) for s in sources_in(key, text))
+        and any(is_within(source, [SECTION]) for source in sources_in(key, text))
     ]
-    if not users:
+    section = values[SECTION]
+    if not (isinstance(section, dict) and "step" in section):
+        if users:
+            del values[SECTION]
         return
-    section = values.pop(SECTION)
-    if isinstance(section, dict) and "step" in section:
+    is_added = any(word.startswith(f"+{SECTION}") for word in overrides) or any(
+        is_within(key, [SECTION]) for file in files_read() for key in file.values
+    )
+    users = [key for key in users if is_within(key, ["parameters", ENV_SET])]
+    if is_added and users:
+        del values[SECTION]
         text = (
-            f"{users[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and sets no "
-            "attribute in mid-run. To end this warning, rename the variable. For an intervention, "
-            f"let it refer to {users[0]} instead"
+            f"{users[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and nothing "
+            "changes in mid-run. To end this warning, rename the variable. For an intervention, "
+            f"give {users[0]} its value directly"
         )
-        current_planning_cache().once(
-            text, partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
-        )
+        warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+        current_planning_cache().once(text, warn)
 
 
 def checked_points(study: Any) -> dict[str, list[str]]:

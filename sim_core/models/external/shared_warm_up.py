@@ -73,6 +73,8 @@ class SharedWarmUp:
         A checkpoint holds the run's private copy of the project, but no file outside it. Another run would
         find such a file as this one has left it at its end, or as its own constructor has emptied it.
         """
+        if self.end is None or step > self.end:
+            return False
         outside = {path: mode for path, mode in opened.written.items() if self._is_outside(path)}
         needed = tuple(path for path, mode in outside.items() if mode != "a" or path in opened.read)
         if step == self.end and needed:

@@ -200,7 +200,7 @@ def test_file_outside_the_project_that_the_warm_up_needs_ends_the_sharing(tmp_pa
         "-m", "--model", "diary.py:Diary", *words, "experiment.replicates=1", "check_seed=false"
     )
     assert (simulated(done), diary.read_text()) == (18, "aaaaaaacccc")
-    assert "Each run simulates its own warm-up, because it writes diary.txt" in done.said
+    assert "A warm-up is not shared, because it writes diary.txt" in done.said
 
 
 def test_warm_up_that_is_quicker_than_its_checkpoint_is_simulated_unless_checkpoints_are_set():
@@ -210,7 +210,7 @@ def test_warm_up_that_is_quicker_than_its_checkpoint_is_simulated_unless_checkpo
 
         class Heavy(Market):
             def __getstate__(self):
-                end = time.process_time() + 0.25
+                end = time.process_time() + 0.2
                 while time.process_time() < end:
                     pass
                 return vars(self)
@@ -219,7 +219,7 @@ def test_warm_up_that_is_quicker_than_its_checkpoint_is_simulated_unless_checkpo
     words = ("-m", "--model", "heavy.py:Heavy", *TAXES[3:], "experiment.replicates=1")
     done = ran(*words)
     assert simulated(done) == 150
-    assert "that is quicker than to save and load the model" in done.said
+    assert "to simulate it is quicker than to save and load the model" in done.said
     assert simulated(ran(*words, "checkpoints=true", "parameters.noise=2")) == 70
 
 
@@ -240,6 +240,30 @@ def test_check_of_the_seed_finds_state_that_the_saved_warm_up_lacks():
     assert "started from a saved warm-up" in warning
     advised = ran("-m", "--model", "hiding.py:Hiding", *words, "checkpoints=false", "fresh=true")
     assert advised.warnings == []
+
+
+def test_variable_of_a_library_that_the_model_holds_ends_the_sharing(tmp_path):
+    library = """
+        SETTINGS = {"rate": 1.0}
+
+        class Sim:
+            def __init__(self):
+                self.settings, self.x = SETTINGS, 0.0
+
+            def step(self):
+                self.x += SETTINGS["rate"]
+
+            def metrics(self):
+                return {"x": self.x}
+    """
+    write(
+        {"../site-packages/simlib.py": library, "m.py": "import simlib\nclass M(simlib.Sim): pass"}
+    )
+    words = ("simulation.steps=10", "intervention.step=5", "intervention.settings.rate=2,3,1")
+    words += (f"hydra.job.env_set.PYTHONPATH={tmp_path}/site-packages", "experiment.replicates=1")
+    done = ran("-m", "--model", "m.py:M", *words, "check_seed=false")
+    assert done.values("x") == [15, 20, 10]
+    assert "cannot hold a variable of a library (simlib.SETTINGS)" in done.said
 
 
 def test_draws_designs_and_searches_set_the_intervention():
@@ -283,6 +307,21 @@ def test_answer_and_first_figure_are_about_the_steps_after_the_change():
 def test_variable_that_is_called_intervention_stays_a_variable():
     done = ran(*MODEL, "+intervention.size=2.0", "parameters.noise=${intervention.size}")
     assert done.keys == ran(*MODEL, "parameters.noise=2.0").keys
+
+
+def test_other_keys_can_refer_to_an_intervention():
+    done = ran(
+        *MODEL[:3],
+        "simulation.steps=${intervention.step}0",
+        "intervention.step=4",
+        "intervention.tax=0.5",
+        "parameters.noise=${intervention.step}",
+    )
+    assert [run["details"]["changed"] for run in done.runs] == [["tax"], ["tax"]]
+
+
+def test_typo_in_the_intervention_of_the_built_in_model_gets_its_hint():
+    assert "did you mean 'intervention.step'" in attempt("intervention.stp=5").err.lower()
 
 
 @pytest.mark.usefixtures("prefect_here")

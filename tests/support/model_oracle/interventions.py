@@ -350,10 +350,10 @@ def _judge_sharing(study, runs, said):
     """A warm-up is simulated once for each seed, or a warning says why not."""
     start = study.starts[0]
     is_plain = study.story in ("at once", "script", "a policy later") and len(study.starts) == 1
-    if not is_plain or study.stops_early:
+    if not is_plain or study.stops_early or "is quicker than to save" in said:
         return
     if study.holds != "nothing":
-        if "simulates its own warm-up" not in said:
+        if "A warm-up is not shared" not in said:
             yield Difference("unshared warm-up is not named", said)
         return
     simulated = sum(run["steps_executed"] for run in runs)

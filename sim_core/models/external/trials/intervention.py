@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import sys
 import time
+from functools import partial
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.hashing import content_hash
@@ -55,6 +56,10 @@ def expect_fitting(settings: ExternalSettings, host: Host) -> None:
     request = prepared_request(settings, Replicate(1, 0), host)
     if (change := request.get("intervention")) is None:
         return
+    if change["step"] >= settings.simulation.steps:
+        text = f"intervention.step={change['step']} is never reached in {settings.simulation.steps} steps"
+        warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+        current_planning_cache().once("unreached intervention", warn)
     names = [path for path, _ in assignments(change["values"])]
     began, has_told = time.monotonic(), False
 

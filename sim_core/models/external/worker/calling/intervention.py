@@ -17,8 +17,10 @@ import os
 import random
 import sys
 from collections.abc import Iterator, Mapping
+from functools import reduce
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ..hooks import is_from
 from ..protocol import Unusable, Values
 from ..reading.collections_log import catch_up
 
@@ -82,7 +84,8 @@ class Intervention(NamedTuple):
         else:
             driver.changed = []
             for path, value in assignments(self.values):
-                if not _is_same(value_at(driver.model, path), value):
+                value_at(driver.model, path)  # it raises
+                if not _is_same(reduce(member_of, path.split("."), driver.model), value):
                     driver.changed.append(path)
                 assign(driver.model, path, value)
 
@@ -109,6 +112,11 @@ def value_at(model: Any, path: str) -> Any:
     found = model
     for name in path.split("."):
         try:
+            if is_from(type(found), "agentpy") and isinstance(found, (list, set)) and found:
+                # Its lists have every attribute, and pass an assignment on to their agents.
+                found = (
+                    found if hasattr(type(found), name) or name.isdecimal() else next(iter(found))
+                )
             found = member_of(found, name)
         except (AttributeError, LookupError) as error:  # noqa: PERF203 - it names the part
             raise NoSuchAttribute(path, found, name) from error

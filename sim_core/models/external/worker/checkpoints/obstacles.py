@@ -16,7 +16,7 @@ Named = tuple[str, Any]
 STARTS_OVER = (
     "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved:"
 )
-NOT_SHARED, OWN_WARM_UP = "warm-up-not-shared", "Each run simulates its own warm-up, because"
+NOT_SHARED, OWN_WARM_UP = "warm-up-not-shared", "A warm-up is not shared, because"
 """Code and first words of the warnings that say so."""
 SAVE_YOURSELF = "give the model save(), which returns its state as bytes, and load(state)"
 MAX_PATH = 120

@@ -17,7 +17,7 @@ import sys
 import types
 import weakref
 from collections import OrderedDict
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import PosixPath, PurePosixPath
@@ -43,8 +43,11 @@ def dump(
     variables: Iterable[Any] = (),
     *,
     has_threads: bool = False,
+    forbidden: Mapping[int, str] | None = None,
 ) -> None:
     """Write a value to a file. `variables` are the parts of it that the model's modules hold.
+
+    `forbidden` names objects by their address, of which no copy may be made; see `library_state`.
 
     Raises:
         Obstacle: a part cannot be saved, or its copy would behave differently.
@@ -56,6 +59,9 @@ def dump(
         raise
     except Exception as error:
         raise refused(pickler.latest, error) from error
+    if forbidden and (copied := forbidden.keys() & pickler.memo.copy().keys()):  # type: ignore[attr-defined]
+        remedy = "Let the model keep a copy of its own, and use only that."
+        raise Obstacle("a variable of a library", remedy, path=min(forbidden[at] for at in copied))
     expect_restorable([*variables, *pickler.held], pickler.addresses)
     pickler.indexes.expect_no_addresses(pickler.addresses)
     for array in reversed(pickler.arrays):  # each is found by its distance from the end

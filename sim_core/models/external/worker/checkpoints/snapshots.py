@@ -38,6 +38,7 @@ from ..reading.collectors import collectors_of
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
 from .idle_objects import other_threads_run
+from .library_state import library_variables
 from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .relocation import place, relocated
 from .spatial_index import refusing_emptied
@@ -51,11 +52,11 @@ AHEAD_SECONDS = 0.5
 """How long a model may go on while the engine has not taken its checkpoints."""
 IN_FILE = b""
 """Stands for a snapshot that is too large for a response."""
-SLIGHT_SECONDS = 0.1
+SLIGHT_SECONDS = 0.3
 """A warm-up is shared, however short it is, if saving and loading it take less processor time than this."""
 NOT_WORTH_IT = doubt(
     NOT_SHARED,
-    f"{OWN_WARM_UP} that is quicker than to save and load the model",
+    f"{OWN_WARM_UP} to simulate it is quicker than to save and load the model",
     advice="To share it all the same, set checkpoints=true.",
 )
 OF_THE_DRIVER = ("length", "report", "members", "changed")
@@ -115,7 +116,7 @@ def run_steps(
             )  # its save() may lack what the function has done
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
             used = _processor_seconds()
-            taken = _take_snapshot(driver, module, can_fork=request["isolation"] == "fork")
+            taken = _take_snapshot(driver, module, request)
             cost = 2 * (_processor_seconds() - used)  # loading takes about as long
             is_weighed = due == warm_up_end and request["weighs_warm_up"] and not request["resume"]
             if not isinstance(taken, bytes):
@@ -168,11 +169,18 @@ def _of_warm_up(warning: Values) -> Values:
     return warning | {"code": NOT_SHARED, "message": warning["message"].replace(STARTS_OVER, start)}
 
 
-def _take_snapshot(driver: Driver, module: str, *, can_fork: bool) -> bytes | Values:
+def _take_snapshot(driver: Driver, module: str, request: Request) -> bytes | Values:
     """Do what `_snapshot` does, in a child process if that is possible."""
-    take = partial(_snapshot, driver, module, has_threads=other_threads_run())
+    take = partial(
+        _snapshot,
+        driver,
+        module,
+        has_threads=other_threads_run(),
+        has_intervention="intervention" in request,
+    )
+    can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
     try:
-        return _in_fork(take) if can_fork and not _saves_itself(driver.model) else take()
+        return _in_fork(take) if can_fork else take()
     except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
         return _failure(str(error))
 
@@ -200,14 +208,19 @@ def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
     return content if code == SAVED else _failure(f"saving it ended with code {code}")
 
 
-def _snapshot(driver: Driver, module: str, *, has_threads: bool) -> bytes | Values:
+def _snapshot(
+    driver: Driver, module: str, *, has_threads: bool, has_intervention: bool
+) -> bytes | Values:
     """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
     own, variables = set(own_modules(module)), {}
     try:
         state = _state(driver, own)
         variables = state.get("variables", {})
         writer = state_file.StateWriter()
-        pickling.dump(state, writer, own, variables.values(), has_threads=has_threads)
+        forbidden = library_variables(own) if has_intervention else None
+        pickling.dump(
+            state, writer, own, variables.values(), has_threads=has_threads, forbidden=forbidden
+        )
         small = writer.finish()
     except Obstacle as obstacle:
         return obstacle.warning(_roots(driver, variables))
