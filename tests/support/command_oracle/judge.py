@@ -58,7 +58,7 @@ class Judge:
         self.watched = {}
         """The searches, calibrations and scenarios. Their own rules judge their answers."""
         self.set_aside = {}
-        """The readings of failed extensions that have become experiments of their own."""
+        """The readings of failed extensions and of replaced experiments, which have got new names."""
         self.seen = Counter()
         """The situations that have occurred, to show what the sequences cover."""
 
@@ -113,6 +113,8 @@ class Judge:
         for name in re.findall(r"extension is kept as (\S+),", done.err):
             self.set_aside[name] = read(name)
             expect_none("a wrong answer", mistakes(replace(study, name=name), self.set_aside[name]))
+        for name in re.findall(r"earlier\s+results\s+are\s+kept\s+as\s+(\S+)", done.out + done.err):
+            self.set_aside[name] = read(name)
         reading = read(study.name)
         if earlier and _has_fallen_back(earlier, request, done, reading):
             self.seen["failed extension"] += 1
