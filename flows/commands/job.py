@@ -13,7 +13,7 @@ from rich.console import Console
 from quorumlab.flows.launch import launch_study
 from quorumlab.flows.services.processes import read_services
 from quorumlab.flows.slurm import client
-from quorumlab.flows.slurm.allocation import executor_on_nodes
+from quorumlab.flows.slurm.allocation import executor_on_nodes, memory_of_the_job
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig
@@ -36,6 +36,8 @@ from quorumlab.sim_core.machine.operating_system import is_on_network
 from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0
+LEAST_MB = 1024
+"""With less memory, a job warns. Four runs of a tiny function need half of it, without Prefect."""
 MORE_TIME = "Raise --time. A long run needs more time, or checkpoints"
 
 
@@ -134,6 +136,11 @@ def _run(job: Job, reporter: _Reporter) -> None:
     workspace = open_workspace(job.workspace)
     remember_ledger(workspace, config.ledger)
     reporter.stage(f"starting on {os.environ['SLURM_JOB_NODELIST']}")
+    if 0 < (memory_mb := memory_of_the_job()) < LEAST_MB:
+        reporter.warn(
+            f"this job has only {memory_mb:,} MB of memory, so SLURM may kill it. Give it more, as "
+            "with --mem=4G in executor.sbatch"
+        )
     with ExitStack() as stack:
         if config.ledger.kind == "sqlite":
             open_engine(workspace.database, config.ledger).dispose()

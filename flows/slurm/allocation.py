@@ -26,10 +26,15 @@ def cpus_of_this_node() -> int:
     return every[int(os.environ.get("SLURM_NODEID", "0"))]
 
 
+def memory_of_the_job() -> int:
+    """Return the MiB that the job has here, or 0 if SLURM sets no limit."""
+    per_cpu = int(os.environ.get("SLURM_MEM_PER_CPU", "0"))
+    return int(os.environ.get("SLURM_MEM_PER_NODE") or (per_cpu and per_cpu * cpus_of_this_node()))
+
+
 def memory_of_this_node() -> int:
     """Return the MiB that the job's runs may use here, or 0 if SLURM sets no limit."""
-    per_cpu = int(os.environ.get("SLURM_MEM_PER_CPU", "0"))
-    total = int(os.environ.get("SLURM_MEM_PER_NODE") or per_cpu * cpus_of_this_node())
+    total = memory_of_the_job()
     return max(0, total - int(os.environ.get("QUORUMLAB_RESERVE_MB") or min(total // 4, 2048)))
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Sequence
@@ -23,6 +24,8 @@ ENDED = (
     "FORGOTTEN",
 )
 """The last one is ours: SLURM forgets a job minutes after its end."""
+FOR_EVERY_COMMAND = ("SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT")
+"""The variables with which SLURM's commands reach the cluster."""
 
 
 def expect_slurm() -> None:
@@ -73,6 +76,29 @@ def state_of(job: str) -> tuple[str, str]:
     return (state, place) if has_row else ("FORGOTTEN", "")
 
 
+def memory_defaults(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
+    """Return `DefMemPerCPU` or `DefMemPerNode` in MB for each partition that a job may run in.
+
+    A partition without a limit has neither. The list is empty if SLURM does not answer: `sbatch`
+    will say why.
+    """
+    if shutil.which("scontrol") is None:
+        return []
+    where = [f"--clusters={clusters}"] if clusters else []
+    rows = _call("scontrol", *where, "--oneliner", "show", "partition").stdout.splitlines()
+    if partitions:
+        rows = [r for r in rows if r.partition(" ")[0].partition("=")[2] in partitions.split(",")]
+    else:
+        rows = [row for row in rows if " Default=YES" in row]
+    of_cluster = _memory_in(_call("scontrol", *where, "show", "config").stdout)
+    return [_memory_in(row) or of_cluster for row in rows]
+
+
+def _memory_in(settings: str) -> dict[str, int]:
+    found = re.findall(r"\b(DefMemPer(?:CPU|Node)) *= *([1-9]\d*)", settings)
+    return {name: int(value) for name, value in found}
+
+
 def cancel(job: str) -> None:
     """Cancel a job.
 
@@ -92,9 +118,19 @@ def requeue(job: str) -> None:
 
 
 def _call(*command: str, given: str = "") -> subprocess.CompletedProcess[str]:
-    """A job must not pass for a flow or service of this host, and no filter may hide it."""
-    hidden = ("PREFECT_", MARKER, "SQUEUE_", "SCANCEL_")
-    environment = {k: v for k, v in os.environ.items() if not k.startswith(hidden)}
+    """A job must not pass for a flow or service of this host, and no filter may hide it.
+
+    Nor may it inherit the allocation of a job in which it is submitted, as from a notebook. It would
+    then have two kinds of memory limits, which `srun` refuses.
+    """
+    hidden: tuple[str, ...] = ("PREFECT_", MARKER, "SQUEUE_", "SCANCEL_")
+    if "SLURM_JOB_ID" in os.environ:
+        hidden += ("SLURM_", "SRUN_")
+    environment = {
+        name: value
+        for name, value in os.environ.items()
+        if name in FOR_EVERY_COMMAND or not name.startswith(hidden)
+    }
     return subprocess.run(  # noqa: S603
         command, input=given, env=environment, capture_output=True, text=True, check=False
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import shlex
 from pathlib import Path
 
@@ -36,6 +37,32 @@ def describe(job: Job) -> str:
     return "; ".join(filter(None, [head, progress.text, progress.error]))
 
 
+def about_the_end(job: Job) -> list[str]:
+    """Return where to learn why a job has no results, and how to give it more memory.
+
+    `squeue` forgets the reason after five minutes. Without these lines, the advice to resume would
+    submit a job that was killed for its memory again, with the same options.
+    """
+    number, *cluster = client.words_for(job.submission.id)
+    options = job.stored()["config"]["executor"]["sbatch"]
+    words = shlex.split(options)
+    has_own_file = any(word.startswith(("-o", "--output")) for word in words)
+    output = "its output file" if has_own_file else f"slurm-{number}.out"
+    account = shlex.join(["sacct", "-j", number, *cluster, "--format=JobID,State,MaxRSS,ReqMem"])
+    lines = [f"to see why: read {output}, or run {account}"]
+    if not job.progress.error:  # it had no chance to say why
+        kept = _without_memory(words)
+        more = shlex.quote(f"executor.sbatch={shlex.join([*kept, '--mem=SIZE'])}")
+        lines.append(f"if it ran out of memory, resume with a SIZE such as 16G: {more}")
+    return lines
+
+
+def _without_memory(options: list[str]) -> list[str]:
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("--mem", "--mem-per-cpu", "--mem-per-gpu", nargs="?")
+    return parser.parse_known_args(options)[1]
+
+
 def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
     """Print how a job stands, and the commands for it."""
     lines = [describe(job)]
@@ -47,7 +74,7 @@ def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
         lines += [f"to follow it: quorumlab status {name}"] * is_new
         lines.append(f"to cancel it: {job.cancel_command}")
     else:
-        lines.append(f"to continue: quorumlab resume {name}")
+        lines += [*about_the_end(job), f"to continue: quorumlab resume {name}"]
     for line in lines:
         console.print(for_terminal(line), soft_wrap=True)
 

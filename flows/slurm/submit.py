@@ -15,7 +15,8 @@ from typing import Any
 
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
-from quorumlab.flows.slurm.status import describe
+from quorumlab.flows.slurm.memory import memory_options
+from quorumlab.flows.slurm.status import about_the_end, describe
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.folders.host_lock import lock_for_this_host, waiting_for_other_hosts
@@ -32,8 +33,12 @@ USUAL_OPTIONS = (
     "--requeue",
     "--no-kill",
     "--open-mode=append",
+    "--export=ALL",
 )
-"""Warn of the time limit, and outlive a node."""
+"""Warn of the time limit, and outlive a node. Keep the variables with which the study was checked, even
+if a profile sets SBATCH_EXPORT=NONE."""
+QUIET_OPTIONS = ("--quiet", "-Q")
+"""They are left out, because `sbatch` would not print the job's id."""
 REFUSED_OPTIONS = ("--wrap", "--array", "-a")
 FIRST_POLL_SECONDS, MAX_POLL_SECONDS = 2.0, 30.0
 KEEP_SECONDS = 15.0
@@ -117,11 +122,23 @@ def _options(config: ExperimentConfig, job: Job) -> list[str]:
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-d", "--dependency", nargs="?")
-    own, given = parser.parse_known_args(given)
+    own, given = parser.parse_known_args([word for word in given if word not in QUIET_OPTIONS])
     # `singleton` alone would miss the jobs that the user has named.
     earlier = (client.words_for(each.submission.id)[0] for each in active_jobs(job.workspace))
     after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), own.dependency])
-    return [f"--job-name={name}", f"--dependency={','.join(after)}", *USUAL_OPTIONS, *given]
+    dependency = ",".join(after)
+    if "?" in (
+        own.dependency or ""
+    ):  # SLURM cannot mix "or" with "and". The job waits for the lock
+        dependency = own.dependency
+    memory = memory_options(given, _memory_of_runs(config))
+    return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
+
+
+def _memory_of_runs(config: ExperimentConfig) -> float:
+    """Return the MB for each CPU that the user has reserved for a run, or 0."""
+    resources = getattr(config, "resources", None)
+    return (resources.memory_mb or 0) / resources.cpus if resources is not None else 0.0
 
 
 def _script(job: Job) -> str:
@@ -146,7 +163,8 @@ def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
         client.cancel(job.submission.id)
         raise
     if not job.progress.has_results:
-        raise RunFailed(f"{describe(job)}. To continue: quorumlab resume {job.name}")
+        lines = [f"{describe(job)}. To continue: quorumlab resume {job.name}", *about_the_end(job)]
+        raise RunFailed("\n".join(lines))
     with waiting_for_other_hosts(tell):
         lock = lock_for_this_host(job.workspace)
     try:

@@ -194,3 +194,40 @@ def test_job_is_queued_again_if_its_first_node_dies(slurm):
     slurm.expect_end(job)
     (file,) = herd.expect_as_by_hand("herd")
     assert max(herd.repeated(file)) <= 10 + 3
+
+
+def test_job_that_was_killed_for_its_memory_goes_on_with_the_advice(slurm):
+    greedy = "import time\ndef simulate(seed):\n    held = b'x' * 2**30\n    time.sleep(8)\n    return {'x': 1}"
+    (slurm.project / "greedy.py").write_text(greedy)
+    study = f"--model greedy.py:simulate {QUICK} experiment.replicates=1 check_seed=false"
+    job = slurm.submit(
+        f"run {study} experiment.name=big executor=slurm executor.sbatch='-t 9 --mem 900'"
+    )
+    slurm.wait_until_forgotten(job)
+    assert "this job has only 900 MB" in slurm.output(job)
+    assert "xceeded job memory limit" in slurm.output(job)
+    status = slurm.login("quorumlab status big")
+    assert f"read slurm-{job}.out, or run sacct -j {job}" in status
+    advice = re.search(r"such as 16G: (.*)", status)[1].replace("SIZE", "3G")
+    slurm.expect_end(slurm.submit(f"resume big {advice}"))
+
+
+def test_job_with_all_defaults_gets_enough_memory_and_the_variables_of_its_command(slurm):
+    model = "import os\ndef simulate(seed):\n    return {'x': int(os.environ['LOADED'])}"
+    (slurm.project / "loaded.py").write_text(model)
+    said = slurm.login(
+        "LOADED=7 SBATCH_EXPORT=NONE quorumlab run --model loaded.py:simulate experiment.name=all "
+        "executor=slurm executor.sbatch=--quiet"
+    )
+    slurm.expect_end(re.search(r"SLURM job (\d+)", said)[1])
+    assert set(quorumlab.load("all", workspace=slurm.project / "workspace").runs["x"]) == {7}
+
+
+def test_job_on_two_nodes_is_submitted_from_inside_a_job_and_after_one_of_two_others(slurm):
+    first, held = (slurm.login(f"sbatch --parsable {o} --wrap true").strip() for o in ("", "-H"))
+    options = f"--nodes=2 -c2 --mem-per-cpu=2G --dependency=afterany:{held}?afterany:{first}"
+    command = (
+        f"quorumlab run {MODEL} experiment.name=inner executor=slurm executor.sbatch='{options}'"
+    )
+    said = slurm.login(f"srun --mem=1500 {command}")
+    slurm.expect_end(re.search(r"SLURM job (\d+)", said)[1])

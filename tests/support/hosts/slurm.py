@@ -1,4 +1,8 @@
-"""A real SLURM on test hosts. No control groups enforce its limits, and the shared folder is no NFS."""
+"""A real SLURM on test hosts. The shared folder is no NFS.
+
+It is as strict as real sites are: a job gets little memory by default, it is killed if it takes more, and
+it is forgotten soon after its end. SLURM samples the memory, since the tests make no control groups.
+"""
 
 import re
 from contextlib import closing
@@ -18,11 +22,16 @@ SlurmdSpoolDir=/run/state
 ProctrackType=proctrack/linuxproc
 SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU_Memory
-DefMemPerCPU=2000
+DefMemPerCPU=256
+JobAcctGatherType=jobacct_gather/linux
+JobAcctGatherParams=OverMemoryKill,UsePss
+JobAcctGatherFrequency=task=2
+JobCompType=jobcomp/filetxt
+JobCompLoc=/run/state/ended_jobs
 SlurmdParameters=config_overrides
 SchedulerParameters=sched_interval=2
 MessageTimeout=30
-MinJobAge=7200
+MinJobAge=2
 MailProg=/bin/true
 NodeName={",".join(NODES)} CPUs=4 RealMemory=8000
 PartitionName=all Nodes=ALL Default=YES
@@ -44,7 +53,13 @@ class Slurm(Hosts):
         return re.search(r"SLURM job (\d+)", self.login(f"quorumlab {arguments}"))[1]
 
     def facts(self, job):
-        return dict(re.findall(r"(\w+)=(\S*)", self.login(f"scontrol show job {job}")))
+        """Return what SLURM knows of a job, or else the last record of its end."""
+        ended = f"grep '^JobId={job} ' /run/state/ended_jobs | tail -n 1"
+        said = self.login(f"scontrol show job {job} 2>/dev/null || {ended}", user=0)
+        return dict(re.findall(r"(\w+)=(\S*)", said))
+
+    def wait_until_forgotten(self, job):
+        wait_until(lambda: str(job) not in self.login("squeue -h -t all -o %i").split())
 
     def output(self, job):
         file = self.project / f"slurm-{job}.out"
