@@ -1,21 +1,16 @@
-# The dashboard. A browser session lives in one pod, so the service and the ingress are sticky.
+# The dashboard. A browser session lives in one pod, so there is only one.
 # It has read-only access to the ledger and the workspace.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: dashboard}
 spec:
-  replicas: 2
+  replicas: 1
   selector: {matchLabels: {app: dashboard}}
   template:
     metadata: {labels: {app: dashboard}}
     spec:
       securityContext: {runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001}
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: {matchLabels: {app: dashboard}}
       containers:
         - name: dashboard
           image: quorumlab
@@ -46,13 +41,4 @@ kind: Service
 metadata: {name: dashboard}
 spec:
   selector: {app: dashboard}
-  sessionAffinity: ClientIP # for clients that bypass the ingress and its cookie
   ports: [{name: http, port: 8501, targetPort: http}]
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: dashboard}
-spec:
-  minAvailable: 1
-  unhealthyPodEvictionPolicy: AlwaysAllow
-  selector: {matchLabels: {app: dashboard}}

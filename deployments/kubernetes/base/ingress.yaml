@@ -43,7 +43,6 @@ metadata:
   annotations:
     nginx.org/client-max-body-size: 1m # nothing is uploaded
     nginx.org/websocket-services: dashboard # page content
-    nginx.org/sticky-cookie-services: serviceName=dashboard quorumlab_dashboard httponly secure path=/
     nginx.org/proxy-read-timeout: 3600s
     nginx.org/basic-auth-secret: dashboard-users # the dashboard has no login
 spec:

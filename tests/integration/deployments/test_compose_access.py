@@ -64,6 +64,9 @@ def test_dashboard_lets_no_page_of_others_in(composed: Composed) -> None:
         with httpx.stream("GET", page, headers={**UPGRADE, "Origin": origin}) as reply:
             codes.append(reply.status_code)
     assert codes == [101, 403]
+    rebound = {"Host": "evil.example.org", "Origin": "http://evil.example.org"}
+    with httpx.stream("GET", page, headers=UPGRADE | rebound) as reply:
+        assert reply.status_code == 403
 
 
 def test_roles_reach_their_own_database_alone(composed: Composed) -> None:
