@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from base64 import b64encode
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlsplit
@@ -28,6 +29,17 @@ ALL_POINTS = "All points in MLflow"
 ANSWER_SECONDS, LINK_SECONDS = 5.0, 1.0
 
 
+def _login() -> dict[str, str]:
+    """Return the header with which MLflow's own client would log in, given its variables."""
+    user, password = (
+        os.environ.get(f"MLFLOW_TRACKING_{name}") for name in ("USERNAME", "PASSWORD")
+    )
+    if user and password:
+        return {"Authorization": f"Basic {b64encode(f'{user}:{password}'.encode()).decode()}"}
+    token = os.environ.get("MLFLOW_TRACKING_TOKEN")
+    return {"Authorization": f"Bearer {token}"} if token else {}
+
+
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     """Return the pages of an experiment by title; none without an MLflow server.
 
@@ -49,7 +61,9 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         mark = Owner(ledger, experiment, place.folder).mark
     wanted = runs_filter(name, mark)
     try:
-        with httpx.Client(base_url=f"{server}/api/2.0/mlflow/", timeout=ANSWER_SECONDS) as http:
+        with httpx.Client(
+            base_url=f"{server}/api/2.0/mlflow/", timeout=ANSWER_SECONDS, headers=_login()
+        ) as http:
             found = http.post("experiments/search", json={"max_results": 1_000}).raise_for_status()
             question = {
                 "experiment_ids": [each["experiment_id"] for each in found.json()["experiments"]],

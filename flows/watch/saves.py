@@ -25,15 +25,19 @@ class Saves:
         self._places: set[Path] = set()
         self._stamps: dict[Path, Stamp] = {}
         self._since = time.time_ns()
+        self._listed: set[Path] = set()
+        """The places whose files were all known at the last look. A new file there needs no clock."""
 
     def begin(self) -> None:
         """Take the files as they are now."""
         self._since = time.time_ns()
         self._stamps = {path: _stamp(found) for path, found in self._files()}
+        self._listed = set(self._places)
 
     def watch(self, places: Iterable[Path]) -> None:
         """Watch these places instead of the earlier ones."""
         self._places = set(places)
+        self._listed &= self._places
         present = dict(self._files())
         self._stamps = {p: s for p, s in self._stamps.items() if p in present or p in self._places}
 
@@ -44,6 +48,8 @@ class Saves:
         for path, found in present.items():
             if path in self._stamps:
                 is_saved = _stamp(found) != self._stamps[path]
+            elif any(map(path.is_relative_to, self._listed)):
+                is_saved = True  # whatever the clock of a file server says
             else:
                 is_saved = self._since <= found.st_ctime_ns <= now
             if is_saved and not (is_redirected_output(path) or ignore(path)):
@@ -68,7 +74,7 @@ class Saves:
         for place in self._places:
             for path in [place] if os.path.isfile(place) else islice(files_at(place), MAX_FILES):  # noqa: PTH113 - it may be unreadable
                 if path == place or not NO_INPUTS.match_file(path.name.lower()):
-                    with suppress(FileNotFoundError):  # an editor is replacing it
+                    with suppress(OSError):  # an editor is replacing it; NFS calls its handle stale
                         yield path, path.stat()
 
 

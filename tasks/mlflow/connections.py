@@ -41,7 +41,8 @@ class KeepConnections(CreateEnginePlugin):
 
 def _flush_at_checkpoints(connection: sqlite3.Connection, _: object) -> None:
     """Do not wait for the disk at each commit. In WAL mode, that cannot damage the file."""
-    connection.execute("PRAGMA synchronous=NORMAL")
+    if connection.execute("PRAGMA journal_mode").fetchone()[0] == "wal":  # not on a network drive
+        connection.execute("PRAGMA synchronous=NORMAL")
 
 
 @contextmanager

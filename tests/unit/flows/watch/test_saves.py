@@ -1,5 +1,6 @@
 """What counts as a save."""
 
+import errno
 import os
 import time
 
@@ -44,3 +45,19 @@ def test_a_file_that_is_named_after_its_save_counts(saves, tmp_path):
 def test_an_ignored_change_does_not_come_back(saves, tmp_path):
     (tmp_path / "a.csv").write_text("22")
     assert saves.saved(lambda _: True) == saves.saved() == []
+
+
+def test_new_file_counts_although_the_clock_of_its_server_is_ahead(saves, tmp_path, monkeypatch):
+    (tmp_path / "b.csv").write_text("2")
+    monkeypatch.setattr(time, "time_ns", lambda: 0)
+    assert saves.saved() == [tmp_path / "b.csv"]
+
+
+def test_stale_handle_does_not_end_the_watch(saves, tmp_path, monkeypatch):
+    def stale(path, **_):
+        raise OSError(errno.ESTALE, os.strerror(errno.ESTALE))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(type(tmp_path), "stat", stale)
+        assert saves.saved() == [tmp_path / "a.csv"], "it counts as removed"
+    assert saves.saved() == []
