@@ -16,6 +16,7 @@ import psutil
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.versions.fingerprints import MISSING, files_at, fingerprint
+from quorumlab.sim_core.versions.store import SHIPPED
 
 ANY_CONTENT = "any"
 SETTLED = "settled "
@@ -81,8 +82,16 @@ class WrittenFiles:
                     found[name].replaced = replaced
         return dict(found)
 
+    def _has_workspace(self) -> bool:
+        """Return False in a dry run, and on a node of Ray that does not share the workspace."""
+        if os.environ.get(
+            SHIPPED
+        ):  # there, the path may be an empty folder of an image, or read-only
+            return os.access(self._workspace / "versions", os.W_OK)
+        return self._workspace.is_dir()
+
     def _add(self, *entry: str | None) -> None:
-        if entry in self._added or not self._workspace.is_dir():  # a dry run, or another machine
+        if entry in self._added or not self._has_workspace():
             return
         self._added.add(entry)
         try:
