@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import os
+import re
 import secrets
 import site
 import tempfile
@@ -16,11 +17,24 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.machine.operating_system import MAX_SOCKET_PATH
 
 MAX_TMPDIR = MAX_SOCKET_PATH - 68
 """Ray adds up to 68 bytes for the paths of its sockets."""
+API_SERVER = "dashboard"
+"""Ray's name for the type of that process."""
+RELIED_ON = (
+    ("_private/ray_constants.py", rf'PROCESS_TYPE_DASHBOARD = "{API_SERVER}"'),
+    (
+        "_private/services.py",
+        r"start_ray_process\(\s*command,\s*ray_constants\.PROCESS_TYPE_DASHBOARD,",
+    ),
+    ("_common/usage/usage_lib.py", r"with open\(cluster_config_file_path\)"),
+    ("dashboard/modules/usage_stats/usage_stats_head.py", r"~/ray_bootstrap_config\.yaml"),
+)
+"""Files of Ray, and what each must have for the API server to get our home and to find its file there."""
 
 
 def start_head(**settings: Any) -> str:
@@ -50,17 +64,21 @@ def quiet_ray() -> Iterator[None]:
 
     Only its API server gets another home; this process and the workers keep theirs. Ray has no setting
     for that, so this wraps its private function that starts processes. It imports Ray.
+
+    Raises:
+        ServiceUnavailable: this version of Ray has changed what that relies on.
     """
     if os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0") == "1":
         yield
         return
+    _expect_known_internals()
     import ray._private.services
 
     services: Any = ray._private.services  # noqa: SLF001
     start, quiet = services.start_ray_process, _api_server_environment()
 
     def start_quietly(command: list[str], process_type: str, *more: Any, **options: Any) -> Any:
-        if process_type == "dashboard":
+        if process_type == API_SERVER:
             options["env_updates"] = (options.get("env_updates") or {}) | quiet
         return start(command, process_type, *more, **options)
 
@@ -69,6 +87,22 @@ def quiet_ray() -> Iterator[None]:
         yield
     finally:
         services.start_ray_process = start
+
+
+def _expect_known_internals() -> None:
+    """Refuse a Ray in which `quiet_ray` would do nothing. Once it has started, it is too late to notice."""
+    import ray
+
+    folder = Path(ray.__file__).parent
+    for file, pattern in RELIED_ON:
+        source = (folder / file).read_text("utf-8") if (folder / file).is_file() else ""
+        if not re.search(pattern, source):
+            raise ServiceUnavailable(
+                f"Ray {ray.__version__} is not started, because its {file} has changed, and quorumlab "
+                "could not keep it from asking cloud metadata addresses. Install the version of Ray that "
+                "quorumlab requires, or use executor=processes. To allow those requests and Ray's usage "
+                "statistics, set RAY_USAGE_STATS_ENABLED=1"
+            )
 
 
 @contextmanager

@@ -185,6 +185,8 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
     """Return a study with all trials that lie within the space."""
     study = optuna.create_study(direction=aim.verb.replace("ise", "ize"), sampler=sampler)
     distributions, names = _distributions(optuna, space), list(map(str, aim.constraints))
+    # Asked of Optuna, so that a renamed key is an error, and not a search without generations.
+    generation_key = optuna.samplers.NSGAIISampler._get_generation_key()  # noqa: SLF001
     for trial in trials:
         params, failed = space.params(trial.row), trial.value is None
         if params is not None:
@@ -200,7 +202,7 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
                     params=params,
                     distributions=distributions,
                     constraints=excess,
-                    system_attrs={"NSGAIISampler:generation": (trial.number - 1) // POPULATION},
+                    system_attrs={generation_key: (trial.number - 1) // POPULATION},
                 )
             )
     return study

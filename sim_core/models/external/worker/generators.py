@@ -5,9 +5,12 @@ from __future__ import annotations
 import hashlib
 import importlib
 import random
+import struct
 import sys
 from collections.abc import Callable
 from typing import Any, NamedTuple
+
+from .protocol import Unusable
 
 NUMBA_STATE_BYTES = 2_516
 """Size of Numba's `rnd_state_t`. Its own functions for the state drop a pending normal value."""
@@ -61,8 +64,16 @@ def _seed_numba(numba: Any, seed: int) -> None:
 
 
 def _numba_state(numba: Any) -> list[bytes]:
-    read = importlib.import_module("ctypes").string_at
-    return [read(address, NUMBA_STATE_BYTES) for address in _numba_addresses(numba)]
+    read, addresses = importlib.import_module("ctypes").string_at, _numba_addresses(numba)
+    states = [read(address, NUMBA_STATE_BYTES) for address in addresses]
+    # We copy a C structure. It must still begin with the part that Numba's own function returns.
+    index, words = numba._helperlib.rnd_get_state(addresses[0])  # noqa: SLF001
+    if not states[0].startswith(struct.pack(f"i{len(words)}I", index, *words)):
+        raise Unusable(
+            f"quorumlab cannot read the random generators of Numba {numba.__version__}. "
+            "Upgrade quorumlab, or use --python with an environment that has Numba 0.68."
+        )
+    return states
 
 
 def _set_numba_state(numba: Any, states: list[bytes]) -> None:

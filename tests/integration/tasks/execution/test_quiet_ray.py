@@ -1,6 +1,7 @@
 """Ray contacts nothing outside. A recording proxy on loopback gets what a failing test would send."""
 
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -10,6 +11,8 @@ from pathlib import Path
 import pytest
 import requests
 
+from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.tasks.execution.quiet_ray import RELIED_ON, quiet_ray
 from tests.support.commands.program import COMMAND, kill_everything
 from tests.support.services.ports import free_port
 from tests.support.services.ray_cluster import PATIENCE_SECONDS, PATIENT, SMALL, TOKEN
@@ -96,3 +99,18 @@ def test_head_of_a_cluster_is_quiet_and_finds_its_token_at_home(outside, tmp_pat
     )
     assert outside.received == []
     assert {path.name for path in tmp_path.rglob("*")} == {".ray", "auth_token"}
+
+
+def test_ray_that_has_renamed_its_api_server_is_refused(tmp_path, monkeypatch):
+    import ray
+
+    monkeypatch.setenv("RAY_USAGE_STATS_ENABLED", "0")
+    for file, _ in RELIED_ON:
+        (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(Path(ray.__file__).parent / file, tmp_path / file)
+    monkeypatch.setattr(ray, "__file__", str(tmp_path / "__init__.py"))
+    with quiet_ray():
+        constants = tmp_path / "_private/ray_constants.py"
+        constants.write_text(constants.read_text().replace('= "dashboard"', '= "api_server"'))
+    with pytest.raises(ServiceUnavailable, match="is not started"), quiet_ray():
+        pytest.fail("the block that would start Ray was entered")

@@ -19,6 +19,7 @@ from ..generators import GENERATORS, derived_seed, is_loaded, state_of
 from ..hooks import when_imported
 from ..messages import Request
 from ..protocol import Values, doubt
+from ..reading.mesa_names import expect_model_in_its_module
 from .arguments import Make, make_object, with_values
 
 PLAIN = ("random", "numpy.random")
@@ -65,6 +66,7 @@ class Seeds:
         for name in GENERATORS:
             when_imported(name, self._add)
         when_imported("mesa.model", self._seed_mesa)
+        when_imported("mesa", expect_model_in_its_module)
 
     def expect(self, seed: int) -> None:
         """Derive the seeds of a run before its fork, in which the first hash would be slow."""

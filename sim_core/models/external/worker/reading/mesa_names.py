@@ -29,6 +29,20 @@ def private(owner: Any, name: str, label: str) -> Any:
     return getattr(owner, name)
 
 
+def expect_model_in_its_module(mesa: Any) -> None:
+    """Refuse a Mesa whose `Model` has moved. We would neither seed its models nor follow their clock.
+
+    Raises:
+        Unusable: the class is not in `mesa.model`.
+    """
+    is_library = hasattr(mesa, "__version__")  # and not a user's module of this name
+    if is_library and hasattr(mesa, "Model") and mesa.Model.__module__ != "mesa.model":
+        raise Unusable(
+            f"In Mesa {mesa.__version__}, `Model` is not in `mesa.model`, "
+            f"so quorumlab cannot give it a seed. {ADVICE}"
+        )
+
+
 def expect_records(collectors: Values, report: Report) -> None:
     """Warn of Mesa's collectors that have reporters of agents, but no records that we can find."""
     for label, collector in collectors.items():

@@ -10,6 +10,7 @@ import pytest
 from quorumlab.sim_core.models.external.worker.calling.adapters import Steps
 from quorumlab.sim_core.models.external.worker.calling.stepping import Driver
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
+from quorumlab.sim_core.models.external.worker.reading.mesa_names import expect_model_in_its_module
 from quorumlab.sim_core.models.external.worker.reading.report import Report
 from quorumlab.sim_core.models.external.worker.reading.returned import metrics_of
 
@@ -75,6 +76,14 @@ def test_array_without_names_of_columns_is_refused():
     model.recorder.registry["sales"].data = np.ones((2, 2))
     with pytest.raises(Unusable, match=r"data set 'sales' has no `_attributes`.*--python"):
         Driver(model, REQUEST).step()
+
+
+def test_mesa_whose_model_has_moved_is_refused():
+    moved = type("Model", (), {"__module__": "mesa.core"})
+    with pytest.raises(Unusable, match=r"Mesa 5\.0, `Model` is not in `mesa\.model`"):
+        expect_model_in_its_module(SimpleNamespace(Model=moved, __version__="5.0"))
+    expect_model_in_its_module(mesa)
+    expect_model_in_its_module(SimpleNamespace(Model=moved))  # a user's own mesa.py
 
 
 def model_with(default):

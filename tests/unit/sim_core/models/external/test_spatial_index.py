@@ -77,6 +77,20 @@ def test_layer_of_an_older_mesa_geo_finds_its_agents_by_their_new_addresses(monk
     assert vars(layer)["_id_to_agent"][id(agent)] is agent
 
 
+@pytest.mark.parametrize(
+    ("name", "agents"), [("Layer", "_id_to_agent"), ("_AgentLayer", "_agents")]
+)
+def test_layer_whose_private_names_have_changed_is_refused(monkeypatch, name, agents):
+    kind = type(name, (), {"__module__": "mesa_geo.geospace"})
+    for module in ("mesa_geo", "mesa_geo.geospace"):
+        monkeypatch.setitem(sys.modules, module, SimpleNamespace(**{name: kind}))
+    layer, agent = kind(), SimpleNamespace()
+    index = Index([(id(agent), (0, 0, 1, 1), None)])
+    vars(layer).update({"_idx": index, agents: {id(agent): agent}})
+    with pytest.raises(Obstacle, match=r"id\(\)"):
+        copied((layer, agent))
+
+
 def test_index_that_cannot_be_built_again_is_refused(tmp_path, monkeypatch):
     with pytest.raises(Obstacle, match="on disk"):
         copied(Index(str(tmp_path / "tree")))
