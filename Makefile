@@ -17,7 +17,7 @@ WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/nightly tests/integration
 COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
 PART      ?= 1/1
 
-.PHONY: help setup setup-dev run test test-all test-share test-nightly soak faults planted-faults oracle sequences check docs audit format lock clean-venv
+.PHONY: help setup setup-dev run test test-all test-share test-nightly test-containers soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -49,6 +49,10 @@ test-share: setup-dev  ## run the few nightly tests that COMMIT (the current one
 
 test-nightly: setup-dev  ## run the long tests (hours), or one PART of them, such as PART=3/12
 	@$(WITH_SERVICES) -m nightly --part=$(PART)
+
+test-containers: export PYTHON ?= $(if $(filter official,$(BASE_IMAGES)),3.13,3.11)
+test-containers: setup-dev  ## build the image, and run it in Compose and in pods (as root; BASE_IMAGES=official pulls the base images)
+	@tests/support/containers/run.sh
 
 soak: setup-dev  ## break experiments at random for MINUTES (10): nothing may be lost or doubled
 	@QUORUMLAB_SOAK_MINUTES=$(MINUTES) $(BIN)/python -m pytest tests/nightly/end_to_end/faults/test_soak.py

@@ -31,6 +31,20 @@ jobs:
           python: "3.13"
       - run: make ${{ matrix.target }}
 
+  containers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # one container runs the last release
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: "3.13"
+      - run: sudo ln -s /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/
+      - run: sudo make test-containers BASE_IMAGES=official
+
   ranges: # both ends of the versions that pyproject.toml allows
     runs-on: ubuntu-24.04
     timeout-minutes: 90

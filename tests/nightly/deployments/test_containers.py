@@ -1,0 +1,137 @@
+"""All services of compose.yaml in real containers, with Ray and a Mesa project: `make test-containers`.
+
+The tests share the services, and run in their order.
+"""
+
+import json
+import re
+import secrets
+import subprocess
+
+import httpx
+import pytest
+from mlflow import MlflowClient
+from playwright.sync_api import expect
+
+from tests.support.browser.dashboard_pages import Dashboard
+from tests.support.browser.prefect_pages import Form, log_in
+from tests.support.containers import team
+from tests.support.docs.pages import ROOT
+from tests.support.hosts.network import wait_until
+
+pytestmark = pytest.mark.timeout(3600)
+PREFECT, MLFLOW, DASHBOARD = (f"http://127.0.0.1:{port}" for port in (4200, 5000, 8501))
+SERVERS = ("ledger=postgresql", "tracking=mlflow_server")
+
+
+class Compose:
+    def __init__(self, engine, folder):
+        self.engine, self.project = engine, team.write_project(folder / "market")
+        example = (ROOT / "deployments/compose.env.example").read_text()
+        settings = {name: secrets.token_hex(32) for name in re.findall(r"(?m)^(\w+)=$", example)}
+        self.prefect = team.PrefectApi(PREFECT, f"admin:{secrets.token_hex(32)}")
+        settings |= {
+            "PREFECT_AUTH_STRING": self.prefect.password,
+            "COMPOSE_PROFILES": "ray",
+            "RAY_HEAD": "ray-head:6379",
+            "PROJECT_FOLDER": self.project,
+            "QUORUMLAB_TAG": "test",
+        }
+        (folder / "compose.env").write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
+        self.command = [
+            "docker-compose",
+            *(f"--file={ROOT}/deployments/{name}.yaml" for name in ("compose", "compose.project")),
+            f"--env-file={folder}/compose.env",
+        ]
+
+    def __call__(self, *arguments, check=True):
+        return self.engine.run(*self.command, *arguments, check=check)
+
+    def in_worker(self, *command):
+        return self("exec", "--no-TTY", "worker", *command)
+
+    def expect_as_by_hand(self, name):
+        team.expect_as_by_hand(self.in_worker("python", "-c", team.READ, name), self.project)
+
+    def n_finished_runs(self):
+        query = "SELECT count(*) FROM run WHERE state = 'finished'"
+        psql = ("psql", "--username=postgres", "--tuples-only", "--command", query, "quorumlab")
+        return int(self("exec", "--no-TTY", "postgres", *psql))
+
+
+@pytest.fixture(scope="module")
+def compose(engine, tmp_path_factory):
+    with engine.checking_health():
+        made = Compose(engine, tmp_path_factory.mktemp("compose"))
+        try:
+            made("up", "--detach", "--no-build", "--pull=never")
+            made("up", "--no-build", "--pull=never", "--wait", "--no-deps", "worker", "dashboard")
+            made.prefect.pause_other_schedules()
+            yield made
+        finally:
+            print(made("logs", "--tail=40", check=False))
+            made("down", "--volumes", "--timeout=0", check=False)
+
+
+def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
+    """The release's code takes the place of today's in one container, and makes the ledger."""
+    packed = subprocess.run(["git", "archive", "0f18191e"], cwd=ROOT, capture_output=True)
+    if packed.returncode:
+        pytest.skip(f"needs the whole history: {packed.stderr.decode()}")
+    (release := tmp_path / "release").mkdir()
+    subprocess.run(["tar", "-x", "-C", release], input=packed.stdout, check=True)
+    old = ("run", "--rm", "--no-deps", "--no-TTY", f"--volume={release}:/app:ro", "worker")
+    study = ("quorumlab", "run", "+study=example", *SERVERS, "executor=inline")
+    compose(*old, *study, "experiment.name=old", "output.plots=false")
+    compose.expect_as_by_hand("old")
+    assert "ledger verified" in compose.in_worker("quorumlab", "verify", "old")
+    assert "(8 reused)" in compose.in_worker(*study, "experiment.name=new", "output.plots=false")
+
+
+def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresql(compose, page):
+    n_before = compose.n_finished_runs()
+    log_in(page, PREFECT, compose.prefect.password)
+    form = Form(page, "market")
+    form.run_name.fill("shares")
+    form.sweep("share", *team.SHARES)
+    form.field("pause").get_by_role("spinbutton").fill("0.4")
+    form.write("replicates", team.REPLICATES)
+    flow_run = form.start()
+    page.goto("about:blank")  # Prefect's page would keep a processor busy
+    wait_until(lambda: compose.n_finished_runs() > n_before, team.PATIENCE_SECONDS)
+    compose("kill", "ray-worker")
+    assert compose.n_finished_runs() < n_before + 8
+    compose("restart", "--no-deps", "postgres")
+    compose("up", "--detach", "--no-deps", "--no-build", "--pull=never", "ray-worker")
+    wait_until(lambda: httpx.get(f"{PREFECT}/api/ready", timeout=60).is_success)
+    compose.prefect.expect_completed(flow_run)
+    compose.expect_as_by_hand("shares")
+    printed = compose.in_worker("sh", "-c", "cat /workspace/run_files/*/printed.txt")
+    ray_worker = compose("exec", "--no-TTY", "ray-worker", "hostname")
+    assert printed.splitlines().count(f"simulated on {ray_worker.strip()}") == 8
+
+    client = MlflowClient(MLFLOW)
+    groups = [group.experiment_id for group in client.search_experiments()]
+    found = client.search_runs(groups, "tags.`quorumlab.experiment` = 'shares'")
+    points = sorted(
+        (run for run in found if run.info.run_name.startswith("share-")),
+        key=lambda run: run.info.run_name,
+    )
+    runs = json.dumps([run.info.run_id for run in points])
+    group = json.dumps([points[0].info.experiment_id])
+    page.goto(f"{MLFLOW}/#/compare-runs?runs={runs}&experiments={group}")
+    expect(page.get_by_role("row", name="share 0.1 0.5")).to_be_attached()
+    expect(page.locator("svg:visible").get_by_text("Result/richest").first).to_be_visible()
+
+
+def test_schedule_fires(compose):
+    flow_run = compose.prefect.next_night()
+    assert flow_run["created_by"]["type"] == "SCHEDULE"
+    compose.prefect.expect_completed(flow_run["id"])
+
+
+@pytest.mark.usefixtures("compose")
+def test_dashboard_reads_the_ledger(page):
+    dashboard = Dashboard(page, DASHBOARD)
+    page.goto(f"{DASHBOARD}/?experiment=shares")
+    expect(dashboard.tile("Runs finished")).to_contain_text("8")
