@@ -122,7 +122,7 @@ services:
     env_file: kubernetes/base/dashboard.env
     environment:
       PGPASSWORD: ${DASHBOARD_DATABASE_PASSWORD:?is not set, see compose.env.example}
-      STREAMLIT_SERVER_ALLOWED_HOSTS: 127.0.0.1 localhost # against DNS rebinding
+      STREAMLIT_SERVER_ALLOWED_HOSTS: ${STREAMLIT_SERVER_ALLOWED_HOSTS:-127.0.0.1 localhost} # against DNS rebinding
     volumes: ["workspace:/workspace:ro"]
     networks: [inside, published]
     ports: ["127.0.0.1:8501:8501"]

@@ -26,6 +26,7 @@ ENDED = (
 """The last one is ours: SLURM forgets a job minutes after its end."""
 FOR_EVERY_COMMAND = ("SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT")
 """The variables with which SLURM's commands reach the cluster."""
+DEFAULT_MEMORY = "DefMemPer(?:CPU|Node|GPU)"
 
 
 def expect_slurm() -> None:
@@ -76,26 +77,29 @@ def state_of(job: str) -> tuple[str, str]:
     return (state, place) if has_row else ("FORGOTTEN", "")
 
 
-def memory_defaults(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
-    """Return `DefMemPerCPU` or `DefMemPerNode` in MB for each partition that a job may run in.
+def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
+    """Return `MaxMemPerCPU` and the defaults such as `DefMemPerCPU`, in MB, for each partition of a job.
 
-    A partition without a limit has neither. The list is empty if SLURM does not answer: `sbatch`
-    will say why.
+    What is unlimited is left out. If SLURM does not answer, that is everything: `sbatch` will say why.
     """
     if shutil.which("scontrol") is None:
         return []
-    where = [f"--clusters={clusters}"] if clusters else []
-    rows = _call("scontrol", *where, "--oneliner", "show", "partition").stdout.splitlines()
+    command = ["scontrol", "--all", "--oneliner", *[f"--clusters={clusters}"] * bool(clusters)]
+    rows = _call(*command, "show", "partition").stdout.splitlines()
     if partitions:
         rows = [r for r in rows if r.partition(" ")[0].partition("=")[2] in partitions.split(",")]
-    else:
-        rows = [row for row in rows if " Default=YES" in row]
-    of_cluster = _memory_in(_call("scontrol", *where, "show", "config").stdout)
-    return [_memory_in(row) or of_cluster for row in rows]
+    else:  # without a default one, a plug-in of the site chooses
+        rows = [row for row in rows if " Default=YES" in row] or rows
+    config = _call(*command, "show", "config").stdout
+    return [
+        (_numbers(DEFAULT_MEMORY, row) or _numbers(DEFAULT_MEMORY, config))
+        | (_numbers("MaxMemPerCPU", row) or _numbers("MaxMemPerCPU", config))
+        for row in rows
+    ]
 
 
-def _memory_in(settings: str) -> dict[str, int]:
-    found = re.findall(r"\b(DefMemPer(?:CPU|Node)) *= *([1-9]\d*)", settings)
+def _numbers(names: str, settings: str) -> dict[str, int]:
+    found = re.findall(rf"\b({names}) *= *([1-9]\d*)", settings)
     return {name: int(value) for name, value in found}
 
 

@@ -127,18 +127,12 @@ def _options(config: ExperimentConfig, job: Job) -> list[str]:
     earlier = (client.words_for(each.submission.id)[0] for each in active_jobs(job.workspace))
     after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), own.dependency])
     dependency = ",".join(after)
-    if "?" in (
-        own.dependency or ""
-    ):  # SLURM cannot mix "or" with "and". The job waits for the lock
+    # SLURM cannot mix "or" with "and". Such a job waits for the workspace's lock instead.
+    if "?" in (own.dependency or ""):
         dependency = own.dependency
-    memory = memory_options(given, _memory_of_runs(config))
+    resources = getattr(config, "resources", None)  # the built-in model has none
+    memory = memory_options(given, (resources and resources.memory_mb) or 0)
     return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
-
-
-def _memory_of_runs(config: ExperimentConfig) -> float:
-    """Return the MB for each CPU that the user has reserved for a run, or 0."""
-    resources = getattr(config, "resources", None)
-    return (resources.memory_mb or 0) / resources.cpus if resources is not None else 0.0
 
 
 def _script(job: Job) -> str:

@@ -31,24 +31,25 @@ class Saves:
     def begin(self) -> None:
         """Take the files as they are now."""
         self._since = time.time_ns()
-        self._stamps = {path: _stamp(found) for path, found in self._files()}
+        self._stamps = {path: _stamp(found) for path, found in self._files(self._places)}
         self._listed = set(self._places)
 
     def watch(self, places: Iterable[Path]) -> None:
         """Watch these places instead of the earlier ones."""
         self._places = set(places)
         self._listed &= self._places
-        present = dict(self._files())
+        present = dict(self._files(self._places))
         self._stamps = {p: s for p, s in self._stamps.items() if p in present or p in self._places}
 
     def saved(self, ignore: Callable[[Path], bool] = lambda _: False) -> list[Path]:
         """Return the files that were saved or removed. A change that is ignored stays so."""
-        present, now = dict(self._files()), time.time_ns()
+        listed = dict(self._files(self._listed))
+        present, now = dict(self._files(self._places - self._listed)) | listed, time.time_ns()
         saved = list(self._stamps.keys() - present)
         for path, found in present.items():
             if path in self._stamps:
                 is_saved = _stamp(found) != self._stamps[path]
-            elif any(map(path.is_relative_to, self._listed)):
+            elif path in listed:
                 is_saved = True  # whatever the clock of a file server says
             else:
                 is_saved = self._since <= found.st_ctime_ns <= now
@@ -56,6 +57,7 @@ class Saves:
                 saved.append(path)
             else:
                 self._stamps[path] = _stamp(found)
+        self._listed = set(self._places)
         return sorted(saved)
 
     def wait(self) -> list[Path]:
@@ -64,14 +66,18 @@ class Saves:
         while True:
             began = time.thread_time()
             saved = self.saved()
-            state = {path: _stamp(found) for path, found in self._files()} if saved else None
+            state = (
+                {path: _stamp(found) for path, found in self._files(self._places)}
+                if saved
+                else None
+            )
             if saved and state == earlier:
                 return saved
             earlier = state
             time.sleep(min(2.0, max(POLL_SECONDS, (time.thread_time() - began) / COST)))
 
-    def _files(self) -> Iterator[tuple[Path, os.stat_result]]:
-        for place in self._places:
+    def _files(self, places: Iterable[Path]) -> Iterator[tuple[Path, os.stat_result]]:
+        for place in places:
             for path in [place] if os.path.isfile(place) else islice(files_at(place), MAX_FILES):  # noqa: PTH113 - it may be unreadable
                 if path == place or not NO_INPUTS.match_file(path.name.lower()):
                     with suppress(OSError):  # an editor is replacing it; NFS calls its handle stale

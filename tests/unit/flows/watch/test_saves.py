@@ -47,7 +47,21 @@ def test_an_ignored_change_does_not_come_back(saves, tmp_path):
     assert saves.saved(lambda _: True) == saves.saved() == []
 
 
-def test_new_file_counts_although_the_clock_of_its_server_is_ahead(saves, tmp_path, monkeypatch):
+def test_old_file_that_its_folder_had_left_out_does_not_count(saves, tmp_path):
+    (tmp_path / ".cache").mkdir()
+    (tmp_path / ".cache/x.csv").write_text("1")
+    time.sleep(0.02)
+    saves.begin()
+    saves.watch([tmp_path, tmp_path / ".cache/x.csv"])
+    assert saves.saved() == []
+
+
+@pytest.mark.parametrize("pattern", ["", "*.csv"])
+def test_new_file_counts_although_the_clock_of_its_server_is_ahead(tmp_path, monkeypatch, pattern):
+    saves = Saves()
+    saves.begin()
+    saves.watch([tmp_path / pattern])
+    assert saves.saved() == []
     (tmp_path / "b.csv").write_text("2")
     monkeypatch.setattr(time, "time_ns", lambda: 0)
     assert saves.saved() == [tmp_path / "b.csv"]
