@@ -14,13 +14,12 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
+from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION, StoredWarmUps
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
-SECTION, APPLY = "intervention", "apply"
 COPIED = Doubt(
     "intervention-without-effect",
     "Setting {subjects} changes no result on any seed. The model may have copied that attribute "
@@ -36,7 +35,7 @@ IDLE_FUNCTION = Doubt(
 
 def change_step(run: RunRecord) -> int | None:
     """Return the step of a run's intervention, if it is a user's model and has one."""
-    if SECTION not in run.config:
+    if INTERVENTION not in run.config:
         return None
     model = StoredWarmUps.of(stored_model(run.config["model"]))
     return model.warm_up_of(_identity(run)).end
@@ -48,7 +47,7 @@ def _identity(run: RunRecord) -> Mapping[str, Any]:
 
 def change_steps(runs: Sequence[RunRecord]) -> list[int]:
     """Return the steps at which interventions begin within the runs, in ascending order."""
-    configs = {(run.label, run.draw): run for run in runs if SECTION in run.config}
+    configs = {(run.label, run.draw): run for run in runs if INTERVENTION in run.config}
     steps = ((change_step(run), run.horizon) for run in configs.values())
     return sorted({step for step, horizon in steps if step is not None and step < horizon})
 
@@ -60,7 +59,7 @@ def first_change(runs: Sequence[RunRecord]) -> int:
 
 def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
     """Yield warnings of interventions that runs have not reached, or that have changed nothing."""
-    if not any(SECTION in run.config for run in runs):
+    if not any(INTERVENTION in run.config for run in runs):
         return
     finished = [run for run in runs if run.state == State.FINISHED]
     planned = [(run, step) for run in finished if (step := change_step(run)) is not None]
@@ -97,9 +96,9 @@ class _Treated(NamedTuple):
         changes = {}
         for name in run.details.get("changed", ()):
             if name == APPLY:
-                changes[run.config[SECTION][APPLY]] = repr(run.config[SECTION])
+                changes[run.config[INTERVENTION][APPLY]] = repr(run.config[INTERVENTION])
             else:
-                changes[name] = repr([step, stored_setting(identity, f"{SECTION}.{name}")])
+                changes[name] = repr([step, stored_setting(identity, f"{INTERVENTION}.{name}")])
         return cls(run, start, changes)
 
 
@@ -143,7 +142,8 @@ def _differ(one: _Treated, other: _Treated) -> bool:
 def _is_echo(metric: str, *runs: _Treated) -> bool:
     """Return whether a metric ends at the value that was assigned, in each of the runs that has set it."""
     return all(
-        each.run.metrics.get(metric) == stored_setting(_identity(each.run), f"{SECTION}.{name}")
+        each.run.metrics.get(metric)
+        == stored_setting(_identity(each.run), f"{INTERVENTION}.{name}")
         for each in runs
         for name in each.changes
         if name.rpartition(".")[2].lower() == metric.rpartition(".")[2].lower()

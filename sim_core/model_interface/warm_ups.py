@@ -11,6 +11,11 @@ from typing import Any, ClassVar, NamedTuple
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.simulation import Arrays
 
+INTERVENTION = "intervention"
+"""The section of the settings that holds a change in mid-run. Like `parameters`, it is no one model's own."""
+CHANGE_STEP, APPLY = "step", "apply"
+"""Its keys for when the change happens, and for a function that makes it."""
+
 
 class WarmUp(NamedTuple):
     """The first steps of a run, as its stored settings describe them."""

@@ -14,6 +14,7 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.warm_ups import APPLY, CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 from quorumlab.sim_core.schema import ModelSettings, copied
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
@@ -22,7 +23,7 @@ Drawn = Mapping[str, Any]
 """The values of one draw, by their dotted keys."""
 DRAWN = "uncertainty"
 """Key of a run's draw among its stored settings. It is the last one."""
-CHECKED_KEYS = frozenset({"intervention.step", "intervention.apply"})
+CHECKED_KEYS = frozenset(f"{INTERVENTION}.{key}" for key in (CHANGE_STEP, APPLY))
 """They have rules, although the rest of their section takes any values."""
 Settings = TypeVar("Settings", bound=ModelSettings)
 

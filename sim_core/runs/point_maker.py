@@ -13,6 +13,7 @@ from pydantic import ValidationError
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import Factor, bounded
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import (
     ABSENT,
@@ -163,7 +164,7 @@ def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[s
     Raises:
         ConfigurationError: one of them is not a setting of points.
     """
-    none: dict[str, Any] = {INTERPOLATIONS: {}, "intervention": {}}  # empty ones are left out
+    none: dict[str, Any] = {INTERPOLATIONS: {}, INTERVENTION: {}}  # empty ones are left out
     base, theirs = {**none, **base}, none | other.model_dump(mode="json")
     changed = {key: value for key, value in theirs.items() if value != base[key]}
     if beyond := changed.keys() - other.settings.model_fields.keys():

@@ -25,6 +25,7 @@ from typing import Any, BinaryIO
 import msgspec
 
 from quorumlab.sim_core.folders.workspace import writing_whole
+from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.text.escaping import for_json
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 
@@ -157,7 +158,7 @@ def _keeping_parameters(value: object) -> object:
         return value
     kept = {}
     for key, part in value.items():
-        is_parameter = isinstance(key, str) and key.startswith(("parameters.", "intervention."))
+        is_parameter = isinstance(key, str) and key.startswith(("parameters.", f"{INTERVENTION}."))
         kept[key] = with_raw_infinity(part) if is_parameter else _keeping_parameters(part)
     return kept
 

@@ -11,6 +11,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.prose import values_as_text
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.text.messages import listed
@@ -103,7 +104,7 @@ def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
     own = values.get("parameters")
     sections = {key: values[key] for key in config.settings.model_fields.keys() & values.keys()}
     if own is not None:
-        sections = {"parameters": own, "intervention": values.get("intervention", {})}
+        sections = {"parameters": own, INTERVENTION: values.get(INTERVENTION, {})}
     settings = flatten(dict(sorted(sections.items())) if own is None else sections)
     varying = {key for point in experiment.points for key in point.get("values", {})}
     varying |= {

@@ -6,6 +6,7 @@ import pytest
 
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.model_interface.capabilities import misused_capability
+from quorumlab.sim_core.models.external.settings import ExternalSettings
 from tests.support.commands.inline import call, heads, own_environment, run_inline
 from tests.support.docs.pages import ROOT
 
@@ -104,5 +105,6 @@ def test_built_in_models_have_every_method():
         assert isinstance(model, wide)
         assert all(callable(getattr(model, name)) for name in (*CALLED, "on_node"))
     assert (network.complete({"a": 1}), network.checks_seed) == ({"a": 1}, False)
-    assert (external.change_step(None), external.kept("all")) == (None, {"step_metric"})
+    plain = ExternalSettings(program="model.py:run")
+    assert (external.change_step(plain), external.kept("all")) == (None, {"step_metric"})
     assert "f1" in network.describe_metrics(None)

@@ -59,7 +59,7 @@ def dump(
         raise
     except Exception as error:
         raise refused(pickler.latest, error) from error
-    if forbidden and (copied := forbidden.keys() & pickler.memo.copy().keys()):  # type: ignore[attr-defined]
+    if forbidden and (copied := forbidden.keys() & pickler.memo.copy().keys()):
         remedy = "Let the model keep a copy of its own, and use only that."
         raise Obstacle("a variable of a library", remedy, path=min(forbidden[at] for at in copied))
     expect_restorable([*variables, *pickler.held], pickler.addresses)
