@@ -17,13 +17,14 @@ from quorumlab.sim_core.config.factors import flat_factors
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY
 from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.models.external.worker.protocol import Values
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.schema import copied
 
-SECTION, STEP = "intervention", "step"
+SECTION, STEP = INTERVENTION, CHANGE_STEP
 APPLY_KEY = f"{SECTION}.{APPLY}"
 WITH_FACTORS = ("design", "optimise", "uncertainty", "calibrate")
 

@@ -12,6 +12,10 @@ from pathlib import Path
 
 from .protocol import Values, is_own_file
 
+WELL_KNOWN = frozenset(
+    ("numpy", "scipy", "pandas", "numba", "networkx", "sklearn", "statsmodels", "sympy")
+).union(("mesa", "simpy", "matplotlib", "seaborn", "tqdm", "yaml"))
+"""Libraries that keep no folder and no process ID from their import. Python's own count as well."""
 COPY = "QUORUMLAB_COPY"
 """Variable with the copy's `top` folder, the project's own `root`, the `modules` that it imports, and the
 user's `isolation`."""

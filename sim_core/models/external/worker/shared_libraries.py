@@ -33,18 +33,13 @@ from typing import IO, TYPE_CHECKING, Any
 from . import forking, opened, position
 from .calling.head_start import first_imports
 from .fork_server import serve_forks, short_address
-from .libraries import COPY, copy, is_library
+from .libraries import COPY, WELL_KNOWN, copy, is_library
 from .messages import Response
 from .protocol import PRINTED, STDLIB
 from .watcher import start_watcher, stay_until_the_end
 
 if TYPE_CHECKING:
     from .target import Target
-
-WELL_KNOWN = frozenset(
-    ("numpy", "scipy", "pandas", "numba", "networkx", "sklearn", "statsmodels", "sympy")
-).union(("mesa", "simpy", "matplotlib", "seaborn", "tqdm", "yaml"))
-"""Libraries that keep no folder and no process ID from their import. Python's own count as well."""
 
 
 class SharedImport:

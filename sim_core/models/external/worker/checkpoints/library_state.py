@@ -17,8 +17,8 @@ import types
 from collections.abc import Collection, Iterator
 from typing import Any
 
+from ..libraries import WELL_KNOWN
 from ..protocol import STDLIB, WORKER
-from ..shared_libraries import WELL_KNOWN
 
 CONTAINERS = (dict, list, set)
 DEPTH = 2
