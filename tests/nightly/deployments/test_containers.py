@@ -83,6 +83,9 @@ def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
     old = ("run", "--rm", "--no-deps", "--no-TTY", f"--volume={release}:/app:ro", "worker")
     study = ("quorumlab", "run", "+study=example", *SERVERS, "executor=inline")
     compose(*old, *study, "experiment.name=old", "output.plots=false")
+    # Podman's DNS pauses after a container has been removed.
+    look_up = ("exec", "--no-TTY", "worker", "getent", "hosts", "postgres")
+    wait_until(lambda: re.match(r"\d+\.", compose(*look_up, check=False)))
     compose.expect_as_by_hand("old")
     assert "ledger verified" in compose.in_worker("quorumlab", "verify", "old")
     assert "(8 reused)" in compose.in_worker(*study, "experiment.name=new", "output.plots=false")

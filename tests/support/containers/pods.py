@@ -56,7 +56,7 @@ class Pods:
         self.workloads = {
             each["metadata"]["name"]: each["spec"] for each in rendered if each["kind"] in WORKLOADS
         }
-        engine.run("podman", "network", "create", "--internal", NETWORK)
+        engine.run("podman", "network", "create", NETWORK)
         self.secrets = secrets_of_the_guide(prefect_password)
         for secret, values in self.secrets.items():
             data = {key: b64encode(value.encode()).decode() for key, value in values.items()}
@@ -76,7 +76,8 @@ class Pods:
         ]
         spec = deepcopy(self.spec(name))
         spec["volumes"] = [self._as_of_a_kubelet(name, each) for each in spec["volumes"] + claims]
-        spec["containers"][0].pop("ports", None)  # Podman 4.3 would publish them on the host
+        for port in spec["containers"][0].get("ports", ()):  # tests ask only loopback addresses
+            port |= {"hostIP": "127.0.0.1", "hostPort": port["containerPort"]}
         self._play([*self.settings, resource("Pod", name, spec=spec)])
 
     def _as_of_a_kubelet(self, name, volume):
@@ -105,8 +106,7 @@ class Pods:
 
     def address(self, name):
         (port,) = self.spec(name)["containers"][0]["ports"]
-        host = self.facts(name)["NetworkSettings"]["Networks"][NETWORK]["IPAddress"]
-        return f"http://{host}:{port['containerPort']}"
+        return f"http://127.0.0.1:{port['containerPort']}"
 
     def passes(self, name, probe):
         probe = self.spec(name)["containers"][0][probe]
@@ -120,5 +120,10 @@ class Pods:
             return False
 
     def wait_until_ready(self, name):
-        for probe in ("startupProbe", "readinessProbe", "livenessProbe"):
-            wait_until(lambda probe=probe: self.passes(name, probe), PATIENCE_SECONDS // 3)
+        try:
+            for probe in ("startupProbe", "readinessProbe", "livenessProbe"):
+                wait_until(lambda probe=probe: self.passes(name, probe), PATIENCE_SECONDS // 3)
+        finally:
+            print(
+                name, self.engine.run("podman", "logs", "--tail=20", f"{name}-{name}", check=False)
+            )
