@@ -76,6 +76,7 @@ class Pods:
         ]
         spec = deepcopy(self.spec(name))
         spec["volumes"] = [self._as_of_a_kubelet(name, each) for each in spec["volumes"] + claims]
+        spec["containers"][0]["imagePullPolicy"] = "Never"  # Podman would look for a newer one
         for port in spec["containers"][0].get("ports", ()):  # tests ask only loopback addresses
             port |= {"hostIP": "127.0.0.1", "hostPort": port["containerPort"]}
         self._play([*self.settings, resource("Pod", name, spec=spec)])
