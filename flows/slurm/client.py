@@ -84,7 +84,9 @@ def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[s
     """
     if shutil.which("scontrol") is None:
         return []
-    command = ["scontrol", "--all", "--oneliner", *[f"--clusters={clusters}"] * bool(clusters)]
+    command = ["scontrol", "--all", "--oneliner"]
+    if clusters:
+        command.append(f"--clusters={clusters}")
     rows = _call(*command, "show", "partition").stdout.splitlines()
     if partitions:
         rows = [r for r in rows if r.partition(" ")[0].partition("=")[2] in partitions.split(",")]

@@ -312,7 +312,7 @@ def step_curves(
         moments = pd.DataFrame({"step": [time.at(step) for step in marked]})
         rule = alt.Chart(moments).mark_rule(color=GREY, strokeWidth=1, strokeDash=[3, 3])
         layers.insert(0, rule.encode(across))
-        when = f" to {time.at(changes[-1]):,g}" * (len(changes) > 1)
+        when = f" to {time.at(changes[-1]):,g}" if len(changes) > 1 else ""
         notes.append(f"the intervention begins at {time.unit} {time.at(changes[0]):,g}{when}")
     title = heading(label, means, f"mean with 95 % interval{few}", *notes)
     return alt.layer(*layers).properties(width=WIDTH, height=HEIGHT, title=title)

@@ -203,7 +203,7 @@ class MainFunction:
         if (change := self.request.get("intervention")) is None:
             return
         if change["apply"] is not None:
-            values = f", **{as_literal(change['values'])}" * bool(change["values"])
+            values = f", **{as_literal(change['values'])}" if change["values"] else ""
             lines = [f"function_in({change['apply']!r}, start_folder)(model{values})"]
         else:
             lines = [
