@@ -46,11 +46,12 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         UserError: a point, a data file, the workspace or the name cannot be used.
         RunFailed: a run failed.
     """
-    job = command_for(config) if config.executor.kind == "slurm" else None
-    if job is not None:
+    for_slurm = config if config.executor.kind == "slurm" else None
+    if for_slurm is not None:
         config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
     named = prepare(config, points)
     config, plan = named.config, named.plan
+    job = None if for_slurm is None else command_for(for_slurm, plan)
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
         plan = method_of(config).plan(Round(points, draws=draws))

@@ -90,6 +90,11 @@ def run_job(job: Job) -> None:
     except QuorumlabError as error:
         reporter.record.error = str(error).partition("\n")[0]
         raise
+    except (
+        KeyboardInterrupt
+    ):  # as by `scancel`. Without a reason, `status` would suspect the memory
+        reporter.record.error = "it was told to stop"
+        raise
     finally:
         reporter.report(is_last=True)
     if goes_on:

@@ -77,6 +77,23 @@ def state_of(job: str) -> tuple[str, str]:
     return (state, place) if has_row else ("FORGOTTEN", "")
 
 
+def output_files(job: str) -> list[str]:
+    """Return the paths of a job's output and errors, or nothing if SLURM does not tell them.
+
+    Only SLURM knows them, because options, variables, a script and a site's plug-in can all choose them.
+    """
+    if shutil.which("scontrol") is None:
+        return []
+    number, *cluster = words_for(job)
+    said = _call("scontrol", *cluster, "show", "job", number).stdout
+    files = list(dict.fromkeys(re.findall(r"^ *Std(?:Out|Err)=(.+)$", said, re.MULTILINE)))
+    if any(
+        "%" in file for file in files
+    ):  # a pattern such as %N, for a node that is not chosen yet
+        return []
+    return [file for file in files if file != os.devnull]
+
+
 def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
     """Return `MaxMemPerCPU` and the defaults such as `DefMemPerCPU`, in MB, for each partition of a job.
 

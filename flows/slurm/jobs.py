@@ -29,6 +29,8 @@ class Submission:
 
     id: str
     name: str
+    output_files: Sequence[str] = ()
+    """Where it writes, if SLURM has told that. SLURM forgets it soon after the job's end."""
 
 
 @dataclass

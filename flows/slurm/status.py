@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import shlex
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from rich.console import Console
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.slurm import client
-from quorumlab.flows.slurm.jobs import Job, jobs_of
+from quorumlab.flows.slurm.jobs import Job, JobProgress, jobs_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.folders.workspace import Workspace
@@ -20,6 +21,8 @@ from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.text.escaping import for_terminal
 
 HAS_ENDED = {"FORGOTTEN": "has ended", "FAILED": "has failed", "CANCELLED": "was cancelled"}
+MAY_BE_MEMORY = ("OUT_OF_MEMORY", "FAILED", "FORGOTTEN")
+"""The other states name another cause, such as a cancellation or the time limit."""
 
 
 def describe(job: Job) -> str:
@@ -44,17 +47,36 @@ def about_the_end(job: Job) -> list[str]:
     submit a job that was killed for its memory again, with the same options.
     """
     number, *cluster = client.words_for(job.submission.id)
-    options = job.stored()["config"]["executor"]["sbatch"]
-    words = shlex.split(options)
-    has_own_file = any(word.startswith(("-o", "--output")) for word in words)
-    output = "its output file" if has_own_file else f"slurm-{number}.out"
+    output = " and ".join(map(_short, job.submission.output_files)) or "its output file"
     account = shlex.join(["sacct", "-j", number, *cluster, "--format=JobID,State,MaxRSS,ReqMem"])
+    if _has_never_started(job):
+        return [f"it has not written {output}. To see why, run {account}"]
     lines = [f"to see why: read {output}, or run {account}"]
-    if not job.progress.error:  # it had no chance to say why
-        kept = _without_memory(words)
+    if _may_have_lacked_memory(job):
+        kept = _without_memory(shlex.split(job.stored()["config"]["executor"]["sbatch"]))
         more = shlex.quote(f"executor.sbatch={shlex.join([*kept, '--mem=SIZE'])}")
         lines.append(f"if it ran out of memory, resume with a SIZE such as 16G: {more}")
     return lines
+
+
+def _short(file: str) -> str:
+    """Return a path without the current folder."""
+    return file.removeprefix(f"{Path.cwd()}/")
+
+
+def _has_never_started(job: Job) -> bool:
+    """Return whether it has left no trace, like a job that was cancelled in the queue."""
+    files = job.submission.output_files
+    return bool(files) and job.progress == JobProgress() and not any(map(os.path.exists, files))
+
+
+def _may_have_lacked_memory(job: Job) -> bool:
+    if job.progress.error:  # a job that is killed for its memory has no chance to say why
+        return False
+    try:
+        return client.state_of(job.submission.id)[0] in MAY_BE_MEMORY
+    except ServiceUnavailable:
+        return True
 
 
 def _without_memory(options: list[str]) -> list[str]:

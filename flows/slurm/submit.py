@@ -60,7 +60,7 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     """
     config = config.model_copy(update={"workspace": open_workspace(config.workspace).folder})
     job, own = Job.new(config.workspace), FOR_THIS_JOB.get()
-    options = _options(config, job)
+    options = _options(config, plan, job)
     if own is None:
         client.expect_slurm()
         if (queued := _queued(config, points, plan.name)) is not None:
@@ -72,7 +72,8 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     except BaseException:
         job.remove()
         raise
-    job.note(Submission(number, plan.name))
+    job.note(Submission(number, plan.name))  # at once, since SLURM may be slow to answer again
+    job.note(Submission(number, plan.name, client.output_files(number)))
     if own is not None:
         own.append(job)
     return job
@@ -101,13 +102,13 @@ def _meaning(study: dict[str, Any], job: Job) -> dict[str, Any]:
     return study | {"config": study["config"] | {"frozen": version and version.meanings}}
 
 
-def command_for(config: ExperimentConfig) -> str:
+def command_for(config: ExperimentConfig, plan: Plan) -> str:
     """Return what `submit` would do, as a shell command with the job's script."""
     job = Job.new(config.workspace)
-    return f"{shlex.join(['sbatch', *_options(config, job)])} <<'END'\n{_script(job)}END"
+    return f"{shlex.join(['sbatch', *_options(config, plan, job)])} <<'END'\n{_script(job)}END"
 
 
-def _options(config: ExperimentConfig, job: Job) -> list[str]:
+def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
     """The user's options come last, and so win. They are arguments, and never enter the script."""
     try:
         given = shlex.split(config.executor.sbatch)
@@ -130,9 +131,14 @@ def _options(config: ExperimentConfig, job: Job) -> list[str]:
     # SLURM cannot mix "or" with "and". Such a job waits for the workspace's lock instead.
     if "?" in (own.dependency or ""):
         dependency = own.dependency
-    resources = getattr(config, "resources", None)  # the built-in model has none
-    memory = memory_options(given, (resources and resources.memory_mb) or 0)
+    memory = memory_options(given, _largest_run_mb(plan))
     return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
+
+
+def _largest_run_mb(plan: Plan) -> int:
+    """Return the most memory that any point reserves for a run. The built-in model reserves none."""
+    resources = (getattr(point, "resources", None) for point in plan.configs)
+    return max((each.memory_mb or 0 for each in resources if each), default=0)
 
 
 def _script(job: Job) -> str:

@@ -44,3 +44,15 @@ def test_warning_after_the_last_run_changes_no_outcome(failure, tmp_path, monkey
     signal.raise_signal(signal.SIGUSR1)
     assert events == ["nodes stopped"]
     assert job.progress.has_results
+
+
+def test_cancelled_job_leaves_its_reason(tmp_path, monkeypatch):
+    def cancelled(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(command, "_run", cancelled)
+    job = Job.new(open_workspace(tmp_path / "workspace").folder)
+    job.store(*compose_experiment([]))
+    with pytest.raises(KeyboardInterrupt):
+        copy_context().run(command.run_job, job)
+    assert job.progress.error == "it was told to stop"
