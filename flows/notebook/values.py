@@ -285,7 +285,11 @@ def _in_order(members: Any) -> list[Any]:
 
 
 def _without_cache(state: Any) -> Any:
-    """Return the state of an object of pandas, without what reading it has added."""
+    """Return the state of an object of pandas, without what reading it has added.
+
+    If pandas renames its private `_cache`, the model still gets the same values. The text would only
+    change when a cell reads the object, so runs would be repeated that could have been reused.
+    """
     if type(state) is tuple:
         return tuple(map(_without_cache, state))
     return {k: v for k, v in state.items() if k != "_cache"} if type(state) is dict else state

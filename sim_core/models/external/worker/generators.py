@@ -63,20 +63,33 @@ def _seed_numba(numba: Any, seed: int) -> None:
         numba._helperlib.rnd_seed(address, each)  # noqa: SLF001
 
 
-def _numba_state(numba: Any) -> list[bytes]:
-    read, addresses = importlib.import_module("ctypes").string_at, _numba_addresses(numba)
-    states = [read(address, NUMBA_STATE_BYTES) for address in addresses]
-    # We copy a C structure. It must still begin with the part that Numba's own function returns.
-    index, words = numba._helperlib.rnd_get_state(addresses[0])  # noqa: SLF001
-    if not states[0].startswith(struct.pack(f"i{len(words)}I", index, *words)):
+def _expect_known_structure(numba: Any) -> None:
+    """Refuse a Numba whose C structure is not the one that we copy.
+
+    Numba seeds a spare block of memory, which shows each field and where the structure ends.
+    """
+    ctypes, library = importlib.import_module("ctypes"), numba._helperlib  # noqa: SLF001
+    blank = b"\xff" * 8 * NUMBA_STATE_BYTES
+    block = ctypes.create_string_buffer(blank, len(blank))
+    library.rnd_seed(ctypes.addressof(block), 1)
+    index, words = library.rnd_get_state(ctypes.addressof(block))
+    has_normal, normal, is_seeded = 0, 0.0, 1
+    fields = struct.pack(f"i{len(words)}Iidi", index, *words, has_normal, normal, is_seeded)
+    if block.raw != fields + blank[NUMBA_STATE_BYTES:]:
         raise Unusable(
             f"quorumlab cannot read the random generators of Numba {numba.__version__}. "
             "Upgrade quorumlab, or use --python with an environment that has Numba 0.68."
         )
-    return states
+
+
+def _numba_state(numba: Any) -> list[bytes]:
+    _expect_known_structure(numba)
+    read = importlib.import_module("ctypes").string_at
+    return [read(address, NUMBA_STATE_BYTES) for address in _numba_addresses(numba)]
 
 
 def _set_numba_state(numba: Any, states: list[bytes]) -> None:
+    _expect_known_structure(numba)
     for address, state in zip(_numba_addresses(numba), states):
         importlib.import_module("ctypes").memmove(address, state, NUMBA_STATE_BYTES)
 

@@ -60,5 +60,9 @@ def is_from(kind: Any, library: str) -> bool:
 
 
 def counters_of_mesa() -> dict[Any, Any]:
-    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed."""
+    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed.
+
+    It only serves to free memory, so no result changes in a version without this private name.
+    Checkpoints find Mesa's counters by their types.
+    """
     return getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})

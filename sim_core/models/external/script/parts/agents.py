@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import sys
 from typing import Any
+from warnings import warn
 
 from quorumlab.sim_core.models.external.script.parts.reading import summary
 
@@ -64,6 +65,12 @@ def collected(model: Any, *, whole: bool = False) -> list[Any]:
 
 def last_of(collector: Any, records: str) -> Any:
     """Return the newest rows of agents. Mesa's public table would be built anew in each step."""
+    reporters = records.strip("_").replace("records", "reporters")
+    if getattr(collector, reporters, None) and not hasattr(collector, records):
+        advice = "Use the version of Mesa that the experiment had."
+        warn(
+            f"The {reporters} cannot be read: this Mesa has no `{records}`. {advice}", stacklevel=1
+        )
     return next(reversed(getattr(collector, records, {}).values()), [])
 
 

@@ -18,6 +18,7 @@ from typing import Any
 from ..generators import state_of
 from ..protocol import Values, doubt
 from .collections_log import NOTES, notes_of
+from .mesa_names import hides_own_step, step_is_hidden
 from .report import Report, attribute_of, summarise
 
 WITHOUT_ATTRIBUTES = frozenset((bool, int, float, str, type(None), list, tuple, dict, set))
@@ -114,6 +115,20 @@ def undisturbed(model: Any) -> Iterator[None]:
             numpy.set_state(numpy_state)
 
 
+@contextmanager
+def _lists_cut_back(collector: Any) -> Iterator[None]:
+    """Undo what a block appends to the lists that a collector's copy shares with the original.
+
+    Newer versions of Mesa list the steps of all collections. This way, we need not know under which name.
+    """
+    lengths = [(each, len(each)) for each in vars(collector).values() if type(each) is list]
+    try:
+        yield
+    finally:
+        for each, length in lengths:
+            del each[length:]
+
+
 class Collector:
     """One DataCollector of a model."""
 
@@ -165,6 +180,11 @@ class Collector:
         if self.current is None:
             takes_last = not may_read_again and newest(self.collector)
             self.current = self.collector if takes_last else self.collect_now()
+        if (
+            hides_own_step(self.model)
+            and mesa_count(self.model) in numbers_of(self.current).values()
+        ):
+            self.report.warn(step_is_hidden(self.name))
         folder = "" if self.name == "datacollector" else f"{self.name}."
         for prefix, names, rows in _agent_tables(self.current):
             self._keep(f"{folder}{prefix}agents", ["Step", "AgentID", *names], rows)
@@ -181,12 +201,10 @@ class Collector:
         """Return a copy of the collector that has collected once, or itself if that fails."""
         spare = copy.copy(self.collector)
         empty = {name: [] for name in spare.model_vars}  # type: ignore[var-annotated]
-        vars(spare).update(
-            model_vars=empty, _agent_records={}, _agenttype_records={}, _collection_steps=[]
-        )
+        vars(spare).update(model_vars=empty, _agent_records={}, _agenttype_records={})
         vars(spare).pop(NOTES, None)
         try:
-            with undisturbed(self.model):
+            with undisturbed(self.model), _lists_cut_back(spare):
                 spare.collect(self.model)
         except Exception as error:  # noqa: BLE001 - the model itself never asks in this state
             text = (

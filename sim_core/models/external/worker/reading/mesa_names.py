@@ -14,6 +14,7 @@ CONTENTS = {
     "_agenttype_records": "the metrics and tables of its agenttype_reporters",
     "_attributes": "the names of its columns",
     "_scenario_defaults": "its parameters",
+    "_user_step": "whether it collects before or after its work",
 }
 ADVICE = "Upgrade quorumlab, or use --python with an environment that has Mesa 3.5."
 
@@ -52,6 +53,23 @@ def expect_records(collectors: Values, report: Report) -> None:
                 report.warn(
                     doubt("mesa-name-missing", _missing(name, "{subject}"), [label], ADVICE)
                 )
+
+
+def hides_own_step(model: Any) -> bool:
+    """Return whether Mesa has wrapped a model's `step`, and keeps the original where we cannot find it.
+
+    The trial then takes a reporter of Mesa's count of steps for one that the model has changed, and may
+    choose the wrong moment to read all reporters. Mesa 2 wraps nothing.
+    """
+    own = getattr(model, "__dict__", {})
+    is_wrapped = str(getattr(own.get("step"), "__module__", "")).startswith("mesa.")
+    return is_wrapped and "_user_step" not in own
+
+
+def step_is_hidden(label: str) -> Values:
+    """Return the warning for a collector of such a model."""
+    text = _missing("_user_step", "the model of {subject}")
+    return doubt("mesa-name-missing", text, [label], ADVICE)
 
 
 def _missing(name: str, label: str) -> str:

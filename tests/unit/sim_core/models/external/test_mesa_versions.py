@@ -7,9 +7,11 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from quorumlab.sim_core.models.external.script.parts.agents import collected
 from quorumlab.sim_core.models.external.worker.calling.adapters import Steps
 from quorumlab.sim_core.models.external.worker.calling.stepping import Driver
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
+from quorumlab.sim_core.models.external.worker.reading.collectors import Collector
 from quorumlab.sim_core.models.external.worker.reading.mesa_names import expect_model_in_its_module
 from quorumlab.sim_core.models.external.worker.reading.report import Report
 from quorumlab.sim_core.models.external.worker.reading.returned import metrics_of
@@ -61,7 +63,9 @@ def subjects(report, code):
         ({"agent_reporters": {"w": "w"}}, "_agenttype_records", []),  # as in Mesa 2
     ],
 )
-def test_missing_records_cost_a_warning_if_they_have_reporters(reporters, missing, expected):
+def test_missing_records_cost_a_warning_if_they_have_reporters(
+    reporters, missing, expected, recwarn
+):
     model = SimpleNamespace(log=mesa.DataCollector(**reporters))
     delattr(model.log, missing)
     driver, of_call = Driver(model, REQUEST), Report()
@@ -69,6 +73,41 @@ def test_missing_records_cost_a_warning_if_they_have_reporters(reporters, missin
     metrics_of(None, model, [], [], of_call)
     assert subjects(driver.report, "mesa-name-missing") == expected
     assert subjects(of_call, "mesa-name-missing") == expected
+    collected(model)  # as an exported script does
+    assert sum(f"no `{missing}`" in str(each.message) for each in recwarn) == len(expected)
+
+
+@pytest.mark.parametrize(
+    ("reporter", "missing", "expected"),
+    [
+        ("steps", ["_user_step"], ["log"]),
+        ("steps", [], []),
+        ("steps", ["_user_step", "step"], []),  # as in Mesa 2
+        ("size", ["_user_step"], []),
+    ],
+)
+def test_hidden_step_costs_a_warning_if_the_count_is_reported(reporter, missing, expected):
+    model, report = mesa.Model(), Report()
+    model.size, log = 7, mesa.DataCollector({"x": reporter})
+    model.step()
+    for name in missing:
+        delattr(model, name)
+    Collector("log", log, model, report).final(may_read_again=True)
+    assert subjects(report, "mesa-name-missing") == expected
+
+
+def test_reading_again_adds_nothing_to_a_list_of_steps_with_any_name():
+    class Listing(mesa.DataCollector):
+        def collect(self, model):
+            self._moments.append(model.steps)
+            super().collect(model)
+
+    model, log = mesa.Model(), Listing({"x": "steps"})
+    log._moments = []
+    log.collect(model)
+    model.step()
+    assert Collector("log", log, model, Report()).collect_now().model_vars == {"x": [1]}
+    assert (log._moments, log.model_vars) == ([0], {"x": [0]})
 
 
 def test_array_without_names_of_columns_is_refused():
