@@ -1,4 +1,18 @@
-"""Modules of earlier releases, and where their names are today."""
+"""Find the modules of earlier releases under the names that they had then.
+
+A program that was written against a release may import any of its modules, and so may a stored
+checkpoint or a deployment in Prefect. The package `quorumlab` therefore installs a finder, which asks
+`spec_of` whenever Python has no module of a name. Two tables answer:
+
+- `MOVED_WHOLE` has a line for each folder or module that has only changed its place. With the line for
+  `sim_core.models.external`, the old `quorumlab.sim_core.models.external.reuse` is today's
+  `quorumlab.sim_core.user_models.reuse`.
+- `MOVED` has the modules that were renamed, split or merged. It is asked first.
+
+An old module becomes an *alias*: a second name of today's module in `sys.modules`, so that both have the
+same classes. An old package becomes a *view*, which looks each name up in today's. It cannot be an alias,
+because Python would then find the files of its folder, and execute each again under its old name.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +26,8 @@ from typing import Any
 
 from quorumlab.sim_core.compat.plugins import old_base_class
 
+MOVED_WHOLE: dict[str, str] = {}
+"""Each old folder or module below `quorumlab`, and its place today. The longest match counts."""
 _NETWORK = "sim_core.network"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
 _COMPARISON = "sim_core.analysis.comparison"
@@ -205,7 +221,7 @@ REMOVED = {
 
 
 def spec_of(name: str) -> ModuleSpec | None:
-    """Return how to load an old module; None if it was never public.
+    """Return how to load an old module; None if no release had it.
 
     Raises:
         ImportError: it was removed.
@@ -214,10 +230,29 @@ def spec_of(name: str) -> ModuleSpec | None:
         raise ImportError(f"{name} was removed. {REMOVED[name]}", name=name)
     if name in PROGRAMS and (program := find_spec(PROGRAMS[name])):
         return spec_from_file_location(name, program.origin)
-    if name not in MOVED:
+    if name in MOVED:
+        modules = [f"quorumlab.{each}" for each in MOVED[name]]
+        if len(modules) != 1 or _is_of_first_release(name) or name in RENAMED_IN:
+            return ModuleSpec(name, _ViewLoader(modules), is_package=True)
+        return ModuleSpec(name, _AliasLoader(modules[0]), is_package=True)
+    today = todays_name(name)
+    found = None if today == name else find_spec(today)
+    if found is None:
         return None
-    is_whole = len(MOVED[name]) == 1 and not (_is_of_first_release(name) or name in RENAMED_IN)
-    return ModuleSpec(name, _AliasLoader() if is_whole else _ViewLoader(), is_package=True)
+    if found.submodule_search_locations is not None:
+        return ModuleSpec(name, _ViewLoader([today]), is_package=True)
+    # Prefect reads the name and the parameters of a deployed flow from the file of its entry point.
+    return ModuleSpec(name, _AliasLoader(today), origin=found.origin)
+
+
+def todays_name(module: str) -> str:
+    """Return the name of a module after the moves in `MOVED_WHOLE`."""
+    name = module.removeprefix("quorumlab.")
+    places = [old for old in MOVED_WHOLE if f"{name}.".startswith(f"{old}.")]
+    if name == module or not places:
+        return module
+    old = max(places, key=len)
+    return f"quorumlab.{MOVED_WHOLE[old]}{name.removeprefix(old)}"
 
 
 def moved_member(module: str, name: str) -> Any:
@@ -238,16 +273,21 @@ def _is_of_first_release(module: str) -> bool:
 class _AliasLoader(Loader):
     """Gives a module that has moved as a whole its old name too."""
 
+    def __init__(self, today: str) -> None:
+        self._today = today
+
     def exec_module(self, module: ModuleType) -> None:
-        (today,) = MOVED[module.__name__]
-        sys.modules[module.__name__] = import_module(f"quorumlab.{today}")
+        sys.modules[module.__name__] = import_module(self._today)
 
 
 class _ViewLoader(Loader):
     """Makes a module that looks its names up in several of today's."""
 
+    def __init__(self, modules: list[str]) -> None:
+        self._modules = modules
+
     def create_module(self, spec: ModuleSpec) -> ModuleType:
-        return _View(spec.name)
+        return _View(spec.name, self._modules)
 
     def exec_module(self, module: ModuleType) -> None:
         """Do nothing: a view imports when it is asked for a name."""
@@ -256,8 +296,12 @@ class _ViewLoader(Loader):
 class _View(ModuleType):
     __quorumlab_alias__ = True
 
+    def __init__(self, name: str, modules: list[str]) -> None:
+        super().__init__(name)
+        self._modules = modules
+
     def __getattr__(self, name: str) -> Any:
-        modules = (import_module(f"quorumlab.{each}") for each in MOVED[self.__name__])
+        modules = (import_module(each) for each in self._modules)
         is_first = _is_of_first_release(self.__name__)
         renamed = RENAMED if is_first else RENAMED_IN.get(self.__name__, {})
         if name == "__all__":

@@ -13,9 +13,11 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
+from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from importlib.machinery import ModuleSpec
 
     from quorumlab.flows.api import Results, calibrate, experiments, load, optimise, run
@@ -105,14 +107,23 @@ def __dir__() -> list[str]:
 
 
 class _MovedModuleFinder:
-    """Python asks it last, when it has not found a module. That may be one of an earlier release."""
+    """Finds a module of an earlier release, if today's package has no code of that name.
 
-    def find_spec(self, name: str, *_: object, **__: object) -> ModuleSpec | None:
+    It comes before Python's own finder. After `git pull`, a folder that has moved stays behind with its
+    `__pycache__`, and Python would import that as an empty package.
+    """
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, *_: object
+    ) -> ModuleSpec | None:
         if not name.startswith("quorumlab."):
+            return None
+        found = PathFinder.find_spec(name, path)
+        if found is not None and found.origin is not None:
             return None
         from quorumlab.sim_core.compat.modules import spec_of
 
         return spec_of(name)
 
 
-sys.meta_path.append(_MovedModuleFinder())
+sys.meta_path.insert(0, _MovedModuleFinder())
