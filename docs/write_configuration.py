@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 
 from omegaconf import OmegaConf
 
-from quorumlab.sim_core.models.external.settings import ExternalExperiment
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.user_models.settings import ExternalExperiment
 
 DOCS = Path(__file__).resolve().parent
 CONF = DOCS.parent / "conf"

@@ -22,12 +22,12 @@ from quorumlab.flows.plain_intervention import InterventionArgument
 from quorumlab.flows.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.parameters import LITERAL
-from quorumlab.sim_core.models.external.settings import ExternalExperiment
-from quorumlab.sim_core.models.external.worker.calling.arguments import parameters_of
-from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.runs.derived import overlap
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.user_models.model_process.calling.arguments import parameters_of
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.parameters import LITERAL
+from quorumlab.sim_core.user_models.settings import ExternalExperiment
 
 SWEEP_FLAGS = ("-m", "--multirun")
 KEYS = {

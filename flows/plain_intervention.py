@@ -11,8 +11,8 @@ from quorumlab.flows.config.model_objects import model_text
 from quorumlab.flows.notebook.cells import Cells
 from quorumlab.flows.plain_parameters import is_json, labels_of, values_of
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.intervention import APPLY_KEY, SECTION
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION
 
 
 class InterventionArgument:

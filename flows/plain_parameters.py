@@ -19,9 +19,9 @@ import numpy as np
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.worker.calling.arguments import REPLACE
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.sim_core.user_models.model_process.calling.arguments import REPLACE
 
 SEEDS = ("seed", "rng")
 MAX_LITERAL = 200

@@ -36,7 +36,7 @@ from quorumlab.sim_core.schema import ModelSettings, StepsSection
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 NETWORK = "quorumlab.sim_core.models.network.model:NETWORK"
-EXTERNAL = "quorumlab.sim_core.models.external.model:EXTERNAL"
+EXTERNAL = "quorumlab.sim_core.user_models.model:EXTERNAL"
 MODELS = {
     name: EntryPoint(name, place, ENTRY_POINTS)
     for name, place in {"network": NETWORK, "external": EXTERNAL}.items()

@@ -32,8 +32,8 @@ from typing import Any, NoReturn
 
 from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.machine.operating_system import STOP_SIGNALS
-from quorumlab.sim_core.models.external.worker.fork_server import serve_forks
-from quorumlab.sim_core.models.external.worker.forking import n_threads
+from quorumlab.sim_core.user_models.model_process.fork_server import serve_forks
+from quorumlab.sim_core.user_models.model_process.forking import n_threads
 
 _servers: list[socket.socket] = []
 """Where the servers take requests, in the order of their start."""

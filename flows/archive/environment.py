@@ -18,12 +18,12 @@ from packaging.utils import canonicalize_name
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.models.external.cluster import RELEASE
-from quorumlab.sim_core.models.external.frozen import executable_of
-from quorumlab.sim_core.models.external.host import Host
-from quorumlab.sim_core.models.external.pool import described
-from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.text.messages import listed, without_logins
+from quorumlab.sim_core.user_models.cluster import RELEASE
+from quorumlab.sim_core.user_models.frozen import executable_of
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.pool import described
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.tasks.history.growth import DECISIVE_PACKAGES

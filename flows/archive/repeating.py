@@ -19,7 +19,6 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.records.checks import differing_tables
 from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.batch import RunError
@@ -29,6 +28,7 @@ from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor
 

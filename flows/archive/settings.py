@@ -15,7 +15,7 @@ from quorumlab.flows.archive.records import Records
 from quorumlab.sim_core.config import ExperimentConfig, SqliteLedger
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 

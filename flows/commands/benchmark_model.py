@@ -34,11 +34,11 @@ from quorumlab.sim_core.analysis.speed_change import Verdict
 from quorumlab.sim_core.analysis.speed_growth import growth_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import open_workspace
-from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.speed.timings import Turns
 from quorumlab.tasks.mlflow.client import tracking_address
 
 SAMPLES, MAX_SAMPLES = 5, 20

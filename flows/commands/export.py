@@ -28,10 +28,10 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.models.external.worker.protocol import valid_json
 from quorumlab.sim_core.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.user_models.model_process.protocol import valid_json
 from quorumlab.sim_core.versions.written import note_own_files
 
 if TYPE_CHECKING:

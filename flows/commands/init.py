@@ -21,14 +21,14 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.binding import Trial
-from quorumlab.sim_core.models.external.binding_words import binding_lines
-from quorumlab.sim_core.models.external.request import binding_of
-from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.calling.loading import parts_of
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.user_models.binding import Trial
+from quorumlab.sim_core.user_models.binding_words import binding_lines
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.request import binding_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.tasks.history.growth import command_of
 
 STUDY = "example"

@@ -19,16 +19,16 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import label_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.models.external.frozen import moved_program, todays_version
-from quorumlab.sim_core.models.external.host import Host
-from quorumlab.sim_core.models.external.pool import host_of
-from quorumlab.sim_core.models.external.process import DEFAULTS
-from quorumlab.sim_core.models.external.request import prepared_request
-from quorumlab.sim_core.models.external.script.main_function import Found, Lines, MainFunction
-from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, spelling, written
-from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.frozen import moved_program, todays_version
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.process import DEFAULTS
+from quorumlab.sim_core.user_models.request import prepared_request
+from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
+from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, spelling, written
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.execution.failures import can_debug

@@ -16,14 +16,14 @@ from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.models.external.detection.detect import with_binding
-from quorumlab.sim_core.models.external.host import Host
-from quorumlab.sim_core.models.external.pool import described, host_of
-from quorumlab.sim_core.models.external.script.main_function import Found
-from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, script_of
-from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.detection.detect import with_binding
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.script.main_function import Found
+from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
 from quorumlab.sim_core.versions.pending import DeliveryRecord

@@ -43,12 +43,12 @@ from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
-from quorumlab.sim_core.models.external.intervention import APPLY_KEY
-from quorumlab.sim_core.models.external.variables import ENV_SET
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
 from quorumlab.sim_core.runs.point_maker import changed_settings
 from quorumlab.sim_core.text.messages import expect_known, shortened
+from quorumlab.sim_core.user_models.intervention import APPLY_KEY
+from quorumlab.sim_core.user_models.variables import ENV_SET
 
 
 class IsOptimisation(ConfigurationError):

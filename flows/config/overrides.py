@@ -24,9 +24,9 @@ from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.worker.calling.loading import is_script, parts_of
 from quorumlab.sim_core.network.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.text.messages import shown
+from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
 MAX_CHARACTERS = 20_000

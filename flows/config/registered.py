@@ -29,13 +29,13 @@ from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model
-from quorumlab.sim_core.models.external.intervention import SECTION, STEP
-from quorumlab.sim_core.models.external.pool import host_of
-from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.calling.intervention import APPLY, assignments
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import expect_known, shown
+from quorumlab.sim_core.user_models.intervention import SECTION, STEP
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")

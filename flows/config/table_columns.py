@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.models.external.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
 from quorumlab.sim_core.runs.derived import part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
+from quorumlab.sim_core.user_models.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -34,12 +34,12 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
-from quorumlab.sim_core.models.external.intervention import APPLY_KEY, SECTION, note_functions
-from quorumlab.sim_core.models.external.variables import ENV_SET
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within, sources_in
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION, note_functions
+from quorumlab.sim_core.user_models.variables import ENV_SET
 
 
 def load_values(

@@ -14,10 +14,10 @@ from hydra.errors import ConfigCompositionException
 from quorumlab.flows.config.derived_values import texts_in
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.settings import ExternalExperiment
-from quorumlab.sim_core.models.external.variables import ENV_COPY, ENV_SET, THREAD_COUNTS, not_set
 from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.user_models.settings import ExternalExperiment
+from quorumlab.sim_core.user_models.variables import ENV_COPY, ENV_SET, THREAD_COUNTS, not_set
 
 OF_A_LAUNCHER = re.compile(r"\$\{hydra[:.]job\.(num|id)\}")
 OF_THE_PROCESS = ("hydra", "resources")

@@ -20,8 +20,8 @@ from quorumlab.flows.config.imported.sources import (
 from quorumlab.flows.notebook.cell_source import tree_of
 from quorumlab.flows.notebook.cells import Cells, is_source_of
 from quorumlab.flows.notebook.set_up import CHANGING_METHODS, SetUp
-from quorumlab.sim_core.models.external.worker.protocol import is_own_file
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 
 OWN_OBJECT = ("self", "cls")
 

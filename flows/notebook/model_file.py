@@ -42,7 +42,7 @@ from quorumlab.flows.notebook.set_up import SetUp
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.models.external.worker.protocol import is_own_file
+from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS
 

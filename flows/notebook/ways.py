@@ -23,8 +23,8 @@ from quorumlab.flows.notebook.model_file import Choices, ModelFile, model_file
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.settings import name_of
 
 NEW_GENERATORS = (
     "The model reads a random generator that was made outside it: {}. Each run gets a new one, made from "

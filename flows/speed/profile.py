@@ -9,15 +9,15 @@ from statistics import median
 from quorumlab.flows.speed.remarks import on_warm_up
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.flows.speed.words import bytes_in_words, percent, seconds_in_words
-from quorumlab.sim_core.models.external.measuring.memory_profile import (
+from quorumlab.sim_core.user_models.measuring.memory_profile import (
     MemoryProfile,
 )
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.models.external.measuring.time_profile import TimeProfile, profile_time
-from quorumlab.sim_core.models.external.measuring.timers import Timer, time_functions
-from quorumlab.sim_core.speed import stacks
-from quorumlab.sim_core.speed.stacks import Share
-from quorumlab.sim_core.speed.timings import Timing, Turns
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.measuring.time_profile import TimeProfile, profile_time
+from quorumlab.sim_core.user_models.measuring.timers import Timer, time_functions
+from quorumlab.sim_core.user_models.speed import stacks
+from quorumlab.sim_core.user_models.speed.stacks import Share
+from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
 
 SAMPLES, SAMPLING_SECONDS = 3, 30.0
 """Plain runs give the times. Of long ones, there are fewer."""

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from statistics import median
 
 from quorumlab.flows.speed.words import seconds_in_words
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.speed.timings import Timing
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.speed.timings import Timing
 
 NOTABLE = 0.3
 """The share of a first run from which its warm-up is worth advice."""

@@ -8,9 +8,9 @@ from typing import Any
 from quorumlab.flows.benchmarks.measuring import new_report, statistics
 from quorumlab.flows.benchmarks.samples import Sample
 from quorumlab.flows.speed.versions import Speed
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.models.external.settings import name_of
-from quorumlab.sim_core.speed.timings import Timing
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.speed.timings import Timing
 
 Row = dict[str, Any]
 

@@ -16,17 +16,17 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.models.external.earlier import Commit, Earlier, Stored, composing_with
-from quorumlab.sim_core.models.external.frozen import moved_program
-from quorumlab.sim_core.models.external.host import Host
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.models.external.model import EXTERNAL
-from quorumlab.sim_core.models.external.pool import host_of, take_host
-from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
+from quorumlab.sim_core.user_models.earlier import Commit, Earlier, Stored, composing_with
+from quorumlab.sim_core.user_models.frozen import moved_program
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.model import EXTERNAL
+from quorumlab.sim_core.user_models.pool import host_of, take_host
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.versions.git import commit_named, why_unreadable
 
 Composed = tuple[ExperimentConfig, list[Point]]

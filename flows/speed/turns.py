@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.speed.timings import Turns
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.speed.timings import Turns
 
 Show = Callable[[str], object]
 """Tells the user what is being done."""

@@ -10,11 +10,11 @@ from quorumlab.flows.speed.budget import OutOfTime
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.speed.same_results import Mismatch, compared_in, mismatches
-from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.speed.same_results import Mismatch, compared_in, mismatches
+from quorumlab.sim_core.user_models.speed.timings import Turns
 
 MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
 SHOWN = 3

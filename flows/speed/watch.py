@@ -36,11 +36,11 @@ from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.speed.flame_graph import FLAME_GRAPH
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.sim_core.user_models.measuring.subject import Subject
+from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH
 from quorumlab.sim_core.versions.sharing import shared_paths
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version

@@ -29,12 +29,12 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.models.external.model import External, ExternalSettings
-from quorumlab.sim_core.models.external.pool import close_spares, expect_next_version
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.model import External, ExternalSettings
+from quorumlab.sim_core.user_models.pool import close_spares, expect_next_version
 from quorumlab.sim_core.versions.store import forget_held
 from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
 from quorumlab.tasks.outcome import Outcome

@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING, TypeVar
 
 from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.metrics.names import PREFIX
-from quorumlab.sim_core.models.external.worker.reading.units import (
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.model_process.reading.units import (
     common_factors,
     factors,
     is_known,
     quantity,
 )
-from quorumlab.sim_core.runs.run_row import RunRow
-from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
     import numpy as np

@@ -26,7 +26,11 @@ from typing import Any
 
 from quorumlab.sim_core.compat.plugins import old_base_class
 
-MOVED_WHOLE: dict[str, str] = {}
+MOVED_WHOLE: dict[str, str] = {
+    "sim_core.models.external": "sim_core.user_models",
+    "sim_core.models.external.worker": "sim_core.user_models.model_process",
+    "sim_core.speed": "sim_core.user_models.speed",
+}
 """Each old folder or module below `quorumlab`, and its place today. The longest match counts."""
 _NETWORK = "sim_core.network"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
@@ -121,7 +125,7 @@ MOVED = {
     "quorumlab.tasks.start_over": ["tasks.history.start_over"],
     "quorumlab.tasks.versions": [
         "tasks.history.earlier_results",
-        "sim_core.models.external.reuse_notes",
+        "sim_core.user_models.reuse_notes",
     ],
     # Moved after 0.3.0.
     "quorumlab.sim_core.analysis.causes": ["sim_core.compat.plain_warnings"],
@@ -164,17 +168,21 @@ MOVED = {
     "quorumlab.sim_core.runs.priors": ["sim_core.methods.calibration.priors"],
     "quorumlab.sim_core.ledger.growth": ["tasks.history.growth"],
     # Moved after 0.4.0.
-    f"quorumlab.{_EXTERNAL}.detection.trials": [f"{_EXTERNAL}.trials.first_steps"],
-    f"quorumlab.{_EXTERNAL}.table_sizes": [f"{_EXTERNAL}.trials.table_sizes"],
-    f"quorumlab.{_EXTERNAL}.check": [f"{_EXTERNAL}.trials.check"],
-    f"quorumlab.{_EXTERNAL}.worker.table_sample": [f"{_EXTERNAL}.worker.trials.trial"],
+    f"quorumlab.{_EXTERNAL}.detection.trials": ["sim_core.user_models.trials.first_steps"],
+    f"quorumlab.{_EXTERNAL}.table_sizes": ["sim_core.user_models.trials.table_sizes"],
+    f"quorumlab.{_EXTERNAL}.check": ["sim_core.user_models.trials.check"],
+    f"quorumlab.{_EXTERNAL}.worker.table_sample": [
+        "sim_core.user_models.model_process.trials.trial"
+    ],
     **{
-        f"quorumlab.{_EXTERNAL}.worker.{name}": [f"{_EXTERNAL}.worker.{folder}.{name}"]
+        f"quorumlab.{_EXTERNAL}.worker.{name}": [
+            f"sim_core.user_models.model_process.{folder}.{name}"
+        ]
         for folder, names in _OF_WORKER.items()
         for name in names.split()
     },
     "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
-    f"quorumlab.{_EXTERNAL}.edits.editable": [f"{_EXTERNAL}.edits.document"],
+    f"quorumlab.{_EXTERNAL}.edits.editable": ["sim_core.user_models.edits.document"],
     # Moved after 0.5.0.
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],

@@ -26,7 +26,7 @@ class Details(TypedDict, total=False):
     appended: list[str]
     tables: dict[str, Any]  # see `records.stored.Description`
     empty_tables: list[str]
-    readers: int  # their version, see `external.misread`
+    readers: int  # their version, see `user_models.misread`
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

@@ -13,4 +13,4 @@ def _start_of_models(request):
 
 def pytest_collection_modifyitems(items):
     """End with a folder of short files, so that all workers finish together."""
-    items.sort(key=lambda item: "integration/sim_core/models/external/" in item.nodeid)
+    items.sort(key=lambda item: "integration/sim_core/user_models/" in item.nodeid)

@@ -192,7 +192,7 @@ def test_unnamed_command_with_a_stricter_check_is_another_experiment():
 
 
 def test_runs_whose_steps_an_earlier_release_put_into_their_keys_are_reused():
-    with patch("quorumlab.sim_core.models.external.model._is_extendable", return_value=False):
+    with patch("quorumlab.sim_core.user_models.model._is_extendable", return_value=False):
         stock("first", 5, "parameters.noise=1")
     assert "2 reused" in stock("first", 5, "parameters.noise=1").out
 

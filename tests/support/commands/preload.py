@@ -13,7 +13,7 @@ MODULES = (
     "quorumlab.flows.cli.main",
     "quorumlab.flows.api",
     "quorumlab.flows.prefect_flow",
-    "quorumlab.sim_core.models.external.model",
+    "quorumlab.sim_core.user_models.model",
     "quorumlab.sim_core.models.network.model",
     "quorumlab.sim_core.charts.gallery",
     "alembic.command",

@@ -15,7 +15,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from quorumlab.sim_core.models.external import process
+from quorumlab.sim_core.user_models import process
 from tests.support.commands import warm
 
 PRELOAD = f"""

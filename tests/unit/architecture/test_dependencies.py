@@ -19,7 +19,7 @@ from tests.support.docs.pages import ROOT
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 DECLARED = [*map(Requirement, PROJECT["dependencies"] + PROJECT["optional-dependencies"]["all"])]
 SOURCES = ("flows", "tasks", "sim_core", "deployments/dashboard", "deployments/package")
-USERS_PYTHON = ROOT / "sim_core/models/external/worker"
+USERS_PYTHON = ROOT / "sim_core/user_models/model_process"
 """Its code imports the libraries of a user's model, from the user's environment."""
 NOT_IMPORTED = {
     "fastapi": "pinned for Prefect's server",

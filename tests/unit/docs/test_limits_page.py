@@ -15,15 +15,15 @@ from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABL
 from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
-from quorumlab.sim_core.models.external.outputs import MAX_ENDS
-from quorumlab.sim_core.models.external.worker import protocol
-from quorumlab.sim_core.models.external.worker.checkpoints import state_file
-from quorumlab.sim_core.models.external.worker.reading import kept_tables, report, text
 from quorumlab.sim_core.models.network import dry_run, model
 from quorumlab.sim_core.network.settings import SimulationConfig
 from quorumlab.sim_core.network.settings.traffic import TableTraffic
 from quorumlab.sim_core.runs import run_row
 from quorumlab.sim_core.text import yaml_limits
+from quorumlab.sim_core.user_models.model_process import protocol
+from quorumlab.sim_core.user_models.model_process.checkpoints import state_file
+from quorumlab.sim_core.user_models.model_process.reading import kept_tables, report, text
+from quorumlab.sim_core.user_models.outputs import MAX_ENDS
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
 from quorumlab.tasks.mlflow import content
 from tests.support.docs.pages import ROOT

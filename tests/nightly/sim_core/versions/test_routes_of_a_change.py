@@ -214,7 +214,7 @@ def test_run_of_a_command_at_the_same_time_is_not_shared(monkeypatch):
     write({"b.txt": "2"})
     with monkeypatch.context() as patch:  # as if it had looked at the ledger before that run ended
         patch.setattr(
-            "quorumlab.sim_core.models.external.reuse._Codes.trusted", lambda *_: (earlier, {})
+            "quorumlab.sim_core.user_models.reuse._Codes.trusted", lambda *_: (earlier, {})
         )
         run("m.py:f", "parameters.name=b", "experiment.name=late")
     assert numbers("late") == [2]

@@ -3,8 +3,8 @@
 import pytest
 
 from quorumlab.sim_core.analysis.run_warnings import last_value_doubts, run_doubts, run_warnings
-from quorumlab.sim_core.models.external.worker.reading.report import Report
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.user_models.model_process.reading.report import Report
 from tests.support.statistics.run_records import record
 
 DROPPED = "Not kept, because they are not numbers or too many: {}."

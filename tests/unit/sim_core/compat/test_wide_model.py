@@ -6,7 +6,7 @@ import pytest
 
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.model_interface.capabilities import misused_capability
-from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.user_models.settings import ExternalSettings
 from tests.support.commands.inline import call, heads, own_environment, run_inline
 from tests.support.docs.pages import ROOT
 

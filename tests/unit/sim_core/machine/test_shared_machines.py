@@ -10,8 +10,8 @@ import pytest
 import yaml
 
 from quorumlab.sim_core.machine.operating_system import memory_use, usable_processors
-from quorumlab.sim_core.models.external.worker.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.user_models.model_process.forking import obstacle_to_fork, sockets
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage
 

@@ -11,7 +11,7 @@ import pytest
 
 import quorumlab
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.models.external.request import seed_of
+from quorumlab.sim_core.user_models.request import seed_of
 from tests.integration.sim_core.compat.releases.environment import in_their_environment
 from tests.integration.sim_core.compat.releases.reading import Reading, read
 from tests.integration.sim_core.compat.releases.used_project import (

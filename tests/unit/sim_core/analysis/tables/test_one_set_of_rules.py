@@ -9,9 +9,9 @@ from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.methods.calibration.data import observed_in
-from quorumlab.sim_core.models.external.worker.protocol import Unusable
-from quorumlab.sim_core.models.external.worker.reading.report import Report
-from quorumlab.sim_core.models.external.worker.reading.tables import csv_columns, csv_table
+from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.user_models.model_process.reading.report import Report
+from quorumlab.sim_core.user_models.model_process.reading.tables import csv_columns, csv_table
 from tests.support.commands.inline import call
 
 

@@ -1,1 +1,0 @@
-"""The model's side of `external.trials`."""

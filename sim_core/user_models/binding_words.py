@@ -1,0 +1,129 @@
+"""A binding in a few lines for the user."""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.binding import Binding
+from quorumlab.sim_core.user_models.intervention import values_of
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+
+RUNS_BY = {
+    "function": "one call",
+    "hydra": "one call, with parameters as overrides",
+    "script": "from top to bottom, with parameters in its constants",
+    "command": "as a shell command",
+    "program": "as a program that answers requests in JSON",
+}
+READ_FROM = {
+    "script": "what it prints",
+    "command": "what it prints",
+    "program": "its answers",
+    "agentpy": "what it records and reports",
+}
+AFTER_EACH_STEP = {
+    "metrics": "metrics()",
+    "recorder": "the data sets of its recorder",
+    "step": "what step() returns",
+    "attributes": "its attributes",
+}
+
+
+def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[str, str]]:
+    """Return titles and texts that say how a model is run, seeded and read."""
+    lines = [
+        ("model", f"{name_of(settings.program)}, {_runs_by(settings, binding)}"),
+        ("seed", _seed(binding)),
+        ("metrics", _metrics(settings, binding)),
+    ]
+    if files := [*filter(None, [settings.parameter_file]), *settings.templates]:
+        lines.insert(1, ("edited", f"{listed(files)}, in a copy for each run"))
+    if settings.intervention:
+        lines.append(("change", _change(settings)))
+    return lines
+
+
+def _change(settings: ExternalSettings) -> str:
+    """Describe the intervention in words that hold for all points, whatever their values."""
+    section = settings.intervention
+    names = [path for path, _ in assignments(values_of(section))]
+    what = f"sets {listed(names)}" if names else "nothing"
+    if section.get(APPLY):
+        what = "calls a function"
+    if settings.checkpoints is False:
+        return f"{what} in mid-run; each run simulates its own warm-up"
+    return f"{what} in mid-run, after a warm-up for each seed"
+
+
+def _guessed(binding: Binding, field: str) -> str:
+    return " (guessed)" if field in binding.guessed else ""
+
+
+def _runs_by(settings: ExternalSettings, binding: Binding) -> str:
+    if binding.method:
+        return f"one call of {binding.method}(){_guessed(binding, 'kind')}"
+    if binding.kind in RUNS_BY:
+        return RUNS_BY[binding.kind] + _guessed(binding, "kind")
+    text = f"{settings.simulation.steps:,} x step()" + " (the default)" * (
+        "steps" in binding.guessed
+    )
+    if binding.stop_when not in (None, "never"):
+        negation, _, name = str(binding.stop_when).rpartition(" ")
+        text += f", or until `{name}` is {not negation}{_guessed(binding, 'stop_when')}"
+    return text + (f"; its {binding.own_way}() is not used" if binding.own_way else "")
+
+
+def _seed(binding: Binding) -> str:
+    if binding.kind == "program" and binding.seed_parameter is None:
+        return "in each request"
+    if binding.seed_parameter is not None:
+        text = f"parameter `{binding.seed_parameter}`{_guessed(binding, 'seed_parameter')}"
+    elif binding.kind == "command":
+        text = "none is passed"
+    else:
+        text = "no parameter, so quorumlab seeds Mesa, `random` and NumPy before each run"
+    further = [f"`{name}`" for name in binding.further_seeds]
+    return text + (f"; seeds of their own for {listed(further)}" if further else "")
+
+
+def _metrics(settings: ExternalSettings, binding: Binding) -> str:
+    collect = settings.collect
+    named = [f"the attributes {listed(collect.attributes)}"] if collect.attributes else []
+    by_patterns = f"the patterns for {listed([*collect.patterns])} in " * bool(collect.patterns)
+    if collect.file or collect.patterns:
+        named.append(
+            by_patterns + (f"the file {collect.file}" if collect.file else "what it prints")
+        )
+    if binding.kind == "steps":
+        seen = binding.trial.metrics if binding.trial else ()
+        others = [] if named and binding.source == "attributes" else [_of_a_step(binding)]
+        return f"{listed(seen)}, " * bool(seen) + f"from {' and '.join([*named, *others])}"
+    if binding.kind in ("script", "command") and named:
+        return f"from {' and '.join(named)}"
+    names = [name for name in collect.names or binding.names if name]
+    returned = (
+        "what it returns" + " or else holds" * bool(binding.method) + " or prints" * (not named)
+    )
+    text = " and ".join([*named, READ_FROM.get(binding.kind, returned)])
+    return f"{listed(names)}, " * bool(names) + f"from {text}"
+
+
+def _of_a_step(binding: Binding) -> str:
+    if binding.read_again:
+        return (
+            "Mesa's reporters, read again after each step and so one step ahead of Mesa's table"
+            + _guessed(binding, "read_again")
+        )
+    if binding.source == "collectors":
+        guessed = _guessed(binding, "read_again")
+        return (
+            f"Mesa's table, as the model collects it{guessed}"
+            + "; read again at the end" * bool(guessed)
+        )
+    return f"{AFTER_EACH_STEP.get(str(binding.source), 'what it reports')} after each step"
+
+
+def own_way_advice(program: str, method: str) -> str:
+    """Return how to choose between a class's own method and its steps."""
+    name = program.rpartition(":")[2]
+    return f"To end this warning, write {name}.step for {name} where you name the model, or {name}.{method} to use it."

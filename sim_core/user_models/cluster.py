@@ -1,0 +1,128 @@
+"""A user's model on a cluster: what the driver sends, and what a node checks before it simulates."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache, partial
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.text.messages import listed, shown
+from quorumlab.sim_core.user_models.edits.text import decoded
+from quorumlab.sim_core.user_models.frozen import executable_of
+from quorumlab.sim_core.user_models.pool import host_of, offers_for
+from quorumlab.sim_core.user_models.settings import ExternalExperiment, ExternalSettings
+from quorumlab.sim_core.versions.checkout import outdated
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.manifest import UNSTEADY
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import SHIPPED, VersionStore
+from quorumlab.sim_core.versions.version import library_differences
+
+RELEASE = re.compile(r"\d+(\.\w+)+")
+"""A library's version, unless it is a hash."""
+NOT_FOR_NODES = re.compile(r"-[rce]|--(requirement|constraint|editable)|\.")
+"""Lines of requirements that refer to other files of the project."""
+
+
+def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> Needs:
+    """Return the needs of an experiment whose versions are stored.
+
+    Raises:
+        ConfigurationError: its requirements cannot be used, or a variable to copy is not set.
+    """
+    store, frozen = VersionStore(config.workspace), {point.frozen for point in points}
+    start_of = cache(lambda name: store.start_of(store.version(name)))
+
+    def other_inputs(settings: ExternalSettings, details: Mapping[str, Any]) -> list[str]:
+        return [
+            name
+            for name, there in details.get("inputs", {}).items()
+            if there not in (UNSTEADY, fingerprint(absolute(name, start_of(settings.frozen))))
+        ]
+
+    lines: list[str] = []
+    if config.requirements and config.executor.kind == "ray_cluster":
+        lines = requirement_lines(config.requirements, start_of(points[0].frozen))
+        if not any("--hash" in line for line in lines):  # pip would want one for every line
+            lines += _pins(store.version(points[0].frozen).libraries)
+    return Needs(
+        cpus=min(point.resources.cpus for point in points),
+        memory_mb=min(point.resources.memory_mb or 0 for point in points) or None,
+        requirements=tuple(lines),
+        pack=partial(store.export, frozen),
+        other_inputs=other_inputs,
+        by_point=_kind_of,
+        preparations=offers_for(points),
+        variables={k: v for point in points for k, v in point.hydra.job.copied().items()},
+    )
+
+
+def _kind_of(settings: ExternalSettings) -> RunKind:
+    variables = frozenset(settings.hydra.job.env_set.items())
+    return RunKind(settings.resources.cpus, settings.resources.memory_mb, variables)
+
+
+def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
+    """Return the lines for pip. An entry that ends in `.txt` is a file of such lines.
+
+    Raises:
+        ConfigurationError: a file is missing, or a line refers to another file of the project.
+    """
+    lines = []
+    for entry in requirements:
+        try:
+            text = decoded((project / entry).read_bytes()).body if entry.endswith(".txt") else entry
+        except OSError as error:
+            raise ConfigurationError(f"cannot read {entry}: {error}", key="requirements") from error
+        lines += [
+            re.sub(r"(^|\s)#.*", "", line).strip()
+            for line in re.sub(r"\\\r?\n", " ", text).splitlines()
+        ]
+    if local := next(filter(NOT_FOR_NODES.match, lines), None):
+        raise ConfigurationError(
+            f"a node cannot follow {shown(local)}. List each file in requirements=[...]; "
+            "the project's own code is sent anyway",
+            key="requirements",
+        )
+    return [line for line in lines if line and not re.match(r"quorumlab(?![\w.-])", line)]
+
+
+def _pins(libraries: Mapping[str, str]) -> list[str]:
+    """Ask for the releases that the model has here. Any others would be refused."""
+    return [f"{n}=={v}" for n, v in libraries.items() if n != "python" and RELEASE.fullmatch(v)]
+
+
+def on_node(
+    settings: ExternalSettings, folder: Path | None, *, is_installed: bool
+) -> ExternalSettings:
+    """Return the settings for this node, after loading the model here.
+
+    Raises:
+        DataError: a file that is too large to travel is different here.
+        ModelFailed: the model cannot be loaded, or has other libraries.
+    """
+    if folder is not None:
+        os.environ[SHIPPED] = str(folder)
+    if is_installed or (settings.python and shutil.which(settings.python) is None):
+        settings = settings.model_copy(update={"python": sys.executable})
+    host = host_of(settings)
+    host.follow_environment()  # the workers of a notebook's Ray outlast an experiment
+    version = host.checkout.version
+    if names := outdated(version, host.store.root_of(version)):
+        raise DataError(
+            f"{listed(names)} in {version.root} is too large to send, and is missing or different "
+            "there (if it is no input, add it to ignore=[...])"
+        )
+    found = host.process().description["libraries"] | executable_of(settings)
+    # The host has compared those that are there. A model may go on without one, in another way.
+    needed = {n: v for n, v in version.libraries.items() if n in version.modules or n in found}
+    if changes := library_differences(needed, {n: found[n] for n in needed.keys() & found}):
+        raise ModelFailed(f"it has other libraries: {listed(changes)}")
+    return settings

@@ -1,0 +1,96 @@
+"""Let a repeated command continue its experiment, although its outputs have changed the project."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from itertools import islice
+from typing import Any
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.user_models.reuse import changed_inputs
+from quorumlab.sim_core.user_models.variables import HydraSection
+from quorumlab.sim_core.versions.checkout import outdated
+from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.store import version_of
+from quorumlab.sim_core.versions.version import Version
+
+OF_THE_VERSION = ("code", "frozen")
+OF_THE_MACHINE = ("workspace", "resources")
+OF_THE_CODE = ("code", "program", "python", "inputs", "ignore")
+
+
+def continued(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
+    """Return a configuration with the version of the project that its experiment began with.
+
+    It is returned as it is if the experiment is new, or if more than the outputs of runs have
+    changed the project. Once it has ended, an output that is also an input counts as a change.
+    """
+    values = config.model_dump(mode="json")
+    today = version_of(config.workspace, values)
+    if today is None or not Workspace(config.workspace.expanduser().absolute()).has_ledger:
+        return config
+    with opened(config.workspace) as (place, ledger):
+        for experiment in ledger.experiments():
+            if all(experiment.config.get(key) == values[key] for key in OF_THE_CODE):
+                is_own = experiment.name == config.experiment.name or _is_same(
+                    experiment, config, points
+                )
+            else:
+                is_own = experiment.state not in ENDED and _is_same(experiment, config, points)
+            if not is_own or any(key in p.settings for p in points for key in OF_THE_VERSION):
+                continue
+            then = version_of(place.folder, experiment.config)
+            if then is None or not _differ_by_outputs(ledger, then, today):
+                continue
+            has_results = not has_run(ledger, experiment.name, LACKS_RESULT)
+            if (has_results and experiment.state not in ENDED) or not outdated(then, then.root):
+                return config.with_settings({key: experiment.config[key] for key in OF_THE_VERSION})
+    return config
+
+
+def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
+    """Return whether deliveries explain all that has changed in a project."""
+    if (then.root, then.libraries) != (today.root, today.libraries) or then.layout is None:
+        return False
+    names = {name for name, _ in {*then.meanings.items()} ^ {*today.meanings.items()}}
+    both = then.files.keys() & today.files.keys()  # a comment makes a new version too
+    names |= {name for name in both if then.files[name].sha256 != today.files[name].sha256}
+    changed = {*then.layout} ^ {*today.entries(today.root)}
+    entries = {entry.name for entry in changed}
+    names |= entries - {*today.outputs, os.path.relpath(ledger.workspace, today.root)}
+    paths = [absolute(name, today.root) for name in names]
+    paths += [
+        absolute(name, today.start) for name in changed_inputs(ledger, then.code, today.start)
+    ]
+    hidden = {absolute(name, today.root) for name in today.outputs}
+    for name in {*today.named} - {*then.named}:
+        paths += {*islice(files_at(absolute(name, today.start)), MAX_FILES)} - hidden
+    record = DeliveryRecord(ledger.workspace)
+    return all(is_delivered(record, path) for path in paths)
+
+
+def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[Point]) -> bool:
+    """Return whether an experiment has the same runs, apart from the version of the project."""
+
+    def runs_of(values: Mapping[str, Any]) -> list[Any]:
+        keys = [*config.settings.model_fields, "experiment", "design", "optimise"]
+        keys += ["uncertainty"] if config.uncertainty.is_set else []
+        keys += ["calibrate"] if config.calibrate.is_set else []
+        values = {"hydra": HydraSection().model_dump(mode="json"), **values}  # older ones lack it
+        return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, *OF_THE_MACHINE)]
+
+    stored, given = [p["settings"] for p in experiment.points], [p.settings for p in points]
+    is_alike = runs_of(experiment.config) == runs_of(config.model_dump(mode="json"))
+    has_points = stored == (given or [{}]) or bool(config.optimise.factors)
+    return is_alike and has_points

@@ -1,0 +1,299 @@
+"""Choose the binding of a model. What the user has declared is taken as it is."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.binding import (
+    Binding,
+    Kind,
+    Trial,
+    takes_steps,
+    warning_fields,
+)
+from quorumlab.sim_core.user_models.binding_words import own_way_advice
+from quorumlab.sim_core.user_models.detection.seeds import SeedGuess
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.model_process.messages import Description
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.parameters import recorded
+from quorumlab.sim_core.user_models.pool import described
+from quorumlab.sim_core.user_models.settings import (
+    DEFAULT_STEPS,
+    ExternalSettings,
+    Seeding,
+    name_of,
+)
+from quorumlab.sim_core.user_models.trials.first_steps import trial_of
+
+SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
+"""Libraries with generators of their own, which quorumlab seeds."""
+DICTIONARIES = "dictionaries"
+
+
+def detected(
+    settings: ExternalSettings, host: Host, *, has_steps: bool, experiment: Mapping[str, Any]
+) -> ExternalSettings:
+    """Return settings with their binding, seeding, steps and the model's default parameters.
+
+    `has_steps` says whether the user has set `simulation.steps`. `experiment` has the limits and the
+    factors of the whole configuration, for a trial.
+
+    Raises:
+        ConfigurationError: the model cannot be loaded, or the settings do not fit it.
+    """
+    description = described(host)
+    kind, method, trial = _way_of(settings, host, experiment)
+    signature = host.signature_as(settings, kind, method)
+    seeds = SeedGuess(settings, signature, description.get("seed_words", []))
+    parameters = recorded(settings, signature, kind, [*filter(None, [seeds.first]), *seeds.further])
+    steps = _steps(settings, parameters, kind, method, has_steps=has_steps)
+    is_chosen = trial or (description["form"] == "class" and not description["named_method"])
+    guessed = {
+        "kind": bool(is_chosen),
+        "steps": not has_steps
+        and takes_steps(kind, method)
+        and not (kind == "agentpy" and "steps" in parameters),
+        "seed_parameter": settings.seed_parameter is None,
+    }
+    corrections = {
+        "seed_parameter": seeds.has_refused_a_name and kind not in ("command", "script"),
+        "libraries": description.get("has_indirect_libraries"),
+    }
+    binding = Binding(
+        kind=kind,
+        method=method,
+        names=signature.get("names", ()),
+        guessed=_true_keys(guessed),
+        corrections=_true_keys(corrections),
+        confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
+        trial=trial,
+        can_end=kind == "agentpy" and not method and description["can_end"],
+        **seeds.fields(),
+    )
+    simulation = settings.simulation.model_copy(update={"steps": steps})
+    seeding = _seeding(kind, description, has_parameter=bool(seeds.first or seeds.further))
+    changes = {"parameters": parameters, "simulation": simulation, "seeding": seeding}
+    settings = settings.model_copy(update=changes | {"binding": binding})
+    if settings.collect.patterns and not settings.collect.file and binding.is_stepwise:
+        raise ConfigurationError(
+            "collect.patterns reads what a model prints in one call. For a model with steps, set collect.file too"
+        )
+    if kind == "steps":
+        return settings.model_copy(update={"binding": _of_steps(settings, host, experiment)})
+    _expect_no_step_settings(settings)
+    return settings
+
+
+def with_dictionaries(
+    settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]
+) -> ExternalSettings:
+    """Return settings with which a stepped model that reports nothing has its dictionaries read.
+
+    Releases up to 0.5.0 left them out. So reading them changes the keys of runs, and is switched on
+    only if a trial finds some. An experiment that has begun without them goes on without them,
+    because its runs must all have the same metrics.
+    """
+    from quorumlab.sim_core.user_models.reuse import (
+        stored_corrections,  # workers need no database
+    )
+
+    binding, description = settings.binding, host.description
+    assert binding is not None
+    if binding.kind != "steps" or description["has_metrics"] or settings.collect.attributes:
+        return settings
+    if binding.trial is None and description["has_collector"]:
+        return settings
+    trial = binding.trial or trial_of(settings, host, binding, experiment)
+    changes: dict[str, Any] = {"trial": trial, "source": binding.source or trial.source}
+    if trial.has_dictionaries:
+        name, version = experiment.get("experiment", {}).get("name"), host.checkout.version
+        stored = stored_corrections(version, name_of(settings.program), name) if name else None
+        if stored is None or DICTIONARIES in stored:
+            changes["corrections"] = (*binding.corrections, DICTIONARIES)
+    return settings.model_copy(update={"binding": binding.model_copy(update=changes)})
+
+
+def with_binding(settings: ExternalSettings, host: Host) -> ExternalSettings:
+    """Return settings that have a binding, also if a release before 0.3.0 has stored them."""
+    if settings.binding is not None:
+        return settings
+    if id(settings) not in host.bound:
+        is_program = (
+            described(host)["form"] in ("command", "script") and "{" not in settings.program
+        )
+        stored = settings.model_copy(update={"run_as": "program"} if is_program else {})
+        binding = detected(stored, host, has_steps=True, experiment={}).binding
+        host.bound[id(settings)] = settings, settings.model_copy(update={"binding": binding})
+    return host.bound[id(settings)][1]
+
+
+def _way_of(
+    settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]
+) -> tuple[Kind, str, Trial | None]:
+    """Return the kind of a model, the method that runs it, and the trial if that has decided."""
+    description = host.description
+    form, has_braces = description["form"], "{" in settings.program
+    if form == "command" or description.get("may_be_started"):
+        if settings.run_as is not None or has_braces:
+            return settings.run_as or "command", "", None
+        if settings.checkpoints:
+            return "program", "", None
+        if settings.parameter_file or settings.templates:
+            return form, "", None
+        trial = trial_of(settings, host, Binding(kind="program"), experiment)
+        return form if trial.answers is False else "program", "", trial
+    if settings.run_as is not None:
+        raise ConfigurationError(
+            f"run_as={settings.run_as} is for commands, but {name_of(settings.program)} runs in Python. Leave it out",
+            subjects=("run_as",),
+        )
+    if form != "class":
+        return form, next(iter(description.get("signatures", ())), ""), None
+    run = next((name for name in description["signatures"] if name != "step"), None)
+    reports_steps = (
+        description["is_mesa"] or description["has_metrics"] or description["has_collector"]
+    )
+    is_stepped = description["has_own_step"] and reports_steps
+    method = description["named_method"] or ("step" if is_stepped or run is None else run)
+    return ("steps", "", None) if method == "step" else ("method", method, None)
+
+
+def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]) -> Binding:
+    """Return the binding of a class that is stepped: what ends its runs, and when it is read."""
+    binding, description = settings.binding, host.description
+    assert binding is not None
+    _expect_callable_step(settings, description)
+    may_collect = "mesa" in description["libraries"] and not description["has_metrics"]
+    guesses_stop, guesses_reading = (
+        settings.stop_when is None,
+        may_collect and settings.collect.again is None,
+    )
+    trial = None
+    if guesses_reading or (guesses_stop and "running" in description["words"]):
+        trial = trial_of(settings, host, binding, experiment)
+    seen = trial or Trial()
+    by_default = "not running" if description["is_mesa"] else None
+    stop_when = {"boolean": "not running", "other": "never", None: by_default}[seen.running]
+    first = [name for name, timing in seen.collects.items() if timing == "first"]
+    is_doubtful = not seen.is_clear or bool(seen.changed_later)
+    is_flag_unseen = stop_when is None and "running" in description["words"]
+    corrections = {
+        "stop_when": (settings.stop_when or stop_when) == "never"
+        or (guesses_stop and is_flag_unseen),
+        "read_again": guesses_reading and is_doubtful,
+        "collects_first": guesses_reading and "mixed" in seen.collects.values(),
+        "source": seen.source == "recorder",
+        "arrays": _may_name_arrays(settings, host),
+    }
+    guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
+    runs = [name for name in description["signatures"] if name != "step"]
+    own_way = None if description["named_method"] else next(iter(runs), None)
+    doubts = [
+        Doubt(
+            "setup-not-called",
+            "{subject} is not called",
+            (f"{name}()",),
+            "If the model needs it, call it in __init__.",
+        )
+        for name in description["uncalled_setup"]
+    ]
+    doubts += _about_reading(seen) if guesses_reading else ()
+    return binding.model_copy(
+        update={
+            "stop_when": settings.stop_when or stop_when,
+            "can_end": _can_end(settings.stop_when or stop_when, description, seen),
+            "source": "metrics" if description["has_metrics"] else seen.source,
+            "read_again": tuple(first)
+            if guesses_reading
+            else ("*",) * bool(settings.collect.again),
+            "own_way": own_way,
+            "if_untried": own_way
+            and f"The model's own {own_way}() is not used, and was not tried. {own_way_advice(settings.program, own_way)}",
+            "guessed": binding.guessed + _true_keys(guessed),
+            "corrections": binding.corrections + _true_keys(corrections),
+            **warning_fields([*binding.doubts, *doubts]),
+            "trial": trial,
+        }
+    )
+
+
+def _true_keys(conditions: Mapping[str, object]) -> tuple[str, ...]:
+    return tuple(name for name, is_so in conditions.items() if is_so)
+
+
+def _may_name_arrays(settings: ExternalSettings, host: Host) -> bool:
+    """Return whether `collect.attributes` may name arrays of NumPy, which are then read as agents."""
+    own = [name for name in settings.collect.attributes if "agents." not in name]
+    return bool(own) and "numpy" in host.checkout.version.modules
+
+
+def _can_end(stop_when: str | None, description: Description, trial: Trial) -> bool:
+    if stop_when in (None, "not running"):  # `init` writes the latter for every Mesa model
+        return bool(description["can_end"] or trial.can_end)
+    return stop_when != "never"
+
+
+def _expect_callable_step(settings: ExternalSettings, description: Description) -> None:
+    if description["is_scheduled"] and (names := description["signatures"]["step"]["of_step"]):
+        raise ConfigurationError(
+            f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
+            "calls it without arguments. Let __init__ take them instead"
+        )
+
+
+def _about_reading(trial: Trial) -> list[Doubt]:
+    advice = "For values at the end of each step, set collect.again=true, and otherwise collect.again=false."
+    if trial.changed_later:
+        reason = "but it changes {subjects} later in the step"
+    elif trial.failure:
+        reason = f"since a trial could not tell when it does ({trial.failure})"
+    else:
+        return []
+    text = f"The results are what the model collected, {reason}"
+    return [Doubt("collected-early", text, trial.changed_later, advice)]
+
+
+def _steps(
+    settings: ExternalSettings, parameters: Values, kind: Kind, method: str, *, has_steps: bool
+) -> Any:
+    """Return the horizon of a run."""
+    steps = settings.simulation.steps if has_steps else None
+    if not takes_steps(kind, method):
+        if steps not in (None, 1):
+            raise ConfigurationError(
+                f"simulation.steps={steps}: {name_of(settings.program)} has no steps that quorumlab "
+                "takes. Set the length of a run through the model's own parameters",
+                subjects=("simulation.steps",),
+            )
+        return 1
+    own = parameters.get("steps") if kind == "agentpy" else None
+    if own and steps and own != steps:
+        raise ConfigurationError(
+            f"parameters.steps={own}, but simulation.steps={steps}: set only one",
+            subjects=("parameters.steps",),
+        )
+    return steps or own or DEFAULT_STEPS
+
+
+def _seeding(kind: Kind, description: Description, *, has_parameter: bool) -> Seeding:
+    """Return whether a model may have generators that need seeds of their own."""
+    if kind in ("command", "program"):  # it seeds itself
+        return "single"
+    has_others = not SEEDED_LIBRARIES.isdisjoint(description["libraries"])
+    return "separate" if has_parameter or has_others else "single"
+
+
+def _expect_no_step_settings(settings: ExternalSettings) -> None:
+    for key, value in (
+        ("stop_when", settings.stop_when),
+        ("collect.again", settings.collect.again),
+    ):
+        if value is not None:
+            raise ConfigurationError(
+                f"{key} is for a class that is run by step(), and {name_of(settings.program)} is not. Leave it out"
+            )

@@ -1,0 +1,187 @@
+"""Guess which parameters take a seed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from quorumlab.sim_core.config.seeds import EXAMPLE
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, warning_fields
+from quorumlab.sim_core.user_models.editing import value_at
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.signatures import names_of, paths
+
+RESERVED_SEEDS = ("rng", "seed", "random_state")
+SEED_NAMES = (
+    *RESERVED_SEEDS, "random_seed", "rng_seed", "rand_seed", "rnd_seed", "rseed", "seed_value", "seed_val",
+    "seed_number", "main_seed", "master_seed", "base_seed", "sim_seed", "model_seed", "random_no_set",
+    "random_number_set", "random_number_seed", "prng",
+)  # fmt: skip
+"""Parameter names for the seed, in order of preference. Case and underscores do not matter."""
+PLAIN_NAMES = [name.replace("_", "") for name in SEED_NAMES]
+REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
+"""Such a parameter takes the seed if the model's code makes a seed of it."""
+SET_PER_REPLICATE = (
+    f"the seed is set per replicate. To choose the seeds, list them, as in {EXAMPLE}"
+)
+
+
+class SeedGuess:
+    """The parameters of a model that take seeds, given the user's own values."""
+
+    def __init__(
+        self, settings: ExternalSettings, signature: Values, seed_words: list[str]
+    ) -> None:
+        """`seed_words` are the names of which the model's code makes a seed.
+
+        Raises:
+            ConfigurationError: a named parameter is unknown, or the user has given the seed a value.
+        """
+        self._settings, self._signature = settings, signature
+        self._owners = dict(
+            paths(signature, {name: Values() for name in settings.classes} | settings.parameters)
+        )
+        ranked = [path for *_, path in sorted(self._ranked(seed_words))]
+        usual = [path for path in ranked if self._could_be_a_seed(path)]
+        first, named = next(iter(usual), None), settings.seed_parameter
+        further = [path for path in usual[1:] if self._is_further_seed(path, usual)]
+        self.first, self.further = named or first, [] if named else further
+        if settings.further_seeds is not None:
+            self.further = list(settings.further_seeds)
+        is_as_guessed = (self.first, self.further) == (first, further)
+        is_free = value_at(settings.parameters, first or "") is None
+        self.is_confirmed = is_as_guessed and is_free and settings.further_seeds is not None
+        """Whether the user's keys say what would have been guessed."""
+        self.has_refused_a_name = usual != ranked and (named is None or self.is_confirmed)
+        self._expect_valid()
+
+    def fields(self) -> Values:
+        """Return the fields of the binding. A parameter that has a value keeps it."""
+        given, first = self._settings.parameters, self.first
+        is_fixed = (
+            first and not self._settings.seed_parameter and value_at(given, first) is not None
+        )
+        further = {
+            path: self._type_of(path) for path in self.further if value_at(given, path) is None
+        }
+        key = f"parameters.{first}"
+        fixed = [
+            Doubt("seed-is-set", f"{key} is set, so all replicates get the same {first}.", (key,))
+        ]
+        return {
+            "seed_parameter": None if is_fixed else first,
+            "seed_type": self._settings.seed_type or self._type_of("" if is_fixed else first or ""),
+            "further_seeds": further,
+            **warning_fields(fixed if is_fixed else list(self._unseeded(further))),
+        }
+
+    def _ranked(self, seed_words: list[str]) -> Iterator[tuple[int, int, str]]:
+        for path, owner in self._owners.items():
+            name = path.rpartition(".")[2]
+            if (plain := name.replace("_", "").lower()) in PLAIN_NAMES:
+                yield path.count("."), PLAIN_NAMES.index(plain), path
+            elif name in owner.get("generators", ()) or (
+                REPLICATE_NAME.fullmatch(name) and name in seed_words
+            ):
+                yield path.count("."), len(PLAIN_NAMES), path
+
+    def _could_be_a_seed(self, path: str) -> bool:
+        """Return whether a parameter's default is an integer, a generator or None."""
+        name, owner = path.rpartition(".")[2], self._owners[path]
+        default = owner.get("parameters", {}).get(name)
+        return name not in owner.get("unlike_seeds", ()) and type(default) in (int, type(None))
+
+    def _is_further_seed(self, path: str, usual: list[str]) -> bool:
+        """Return whether a parameter needs a seed although the first of `usual` has the run's.
+
+        One that is None by default, beside the first or below it, usually falls back on that one.
+        Beside a given seed, one with a number as its default keeps it, as it does by hand.
+        """
+        name, first_owner = path.rpartition(".")[2], "".join(usual[0].rpartition(".")[:2])
+        defaults = self._owners[path].get("parameters", {})
+        if self._settings.seed_is_given and type(defaults.get(name)) is int:
+            return False
+        is_optional = defaults.get(name, 0) is None
+        is_nested = any(path.startswith(f"{other}.") for other in usual)
+        may_fall_back = is_optional and path.startswith(first_owner)
+        return not (may_fall_back or is_nested or REPLICATE_NAME.fullmatch(name))
+
+    def _type_of(self, path: str) -> str:
+        """Return the type of a seed. One in a file may be read by any language, so it is small."""
+        if path.partition(".")[0] in self._signature.get("of_files", ()):
+            return "int31"
+        generators = self._owners.get(path, {}).get("generators", {})
+        return str(generators.get(path.rpartition(".")[2], "int"))
+
+    def _unseeded(self, further: Values) -> Iterator[Doubt]:
+        """Yield a warning about parameters that look like seeds, and get none."""
+        for path, owner in self._owners.items():
+            items = owner.get("parameters", {}).get(path.rpartition(".")[2])
+            records = (
+                [each for each in items if isinstance(each, dict)]
+                if isinstance(items, list)
+                else []
+            )
+            if any(
+                LIKE_A_SEED.fullmatch(key) and type(v) is int
+                for each in records
+                for key, v in each.items()
+            ):
+                yield Doubt(
+                    "seeds-in-list",
+                    "The seeds in the list {subject} are the same in all replicates",
+                    (path,),
+                    "In a file, write {{seed}} and {{seed_2}} there, and set "
+                    "templates=[FILE] 'further_seeds=[seed_2]'.",
+                )
+        if self._settings.seed_parameter:
+            return
+        names = {
+            path: path.rpartition(".")[2]
+            for path in self._owners
+            if path not in (self.first, *further)
+        }
+        fixed = [
+            path
+            for path, name in names.items()
+            if type(self._owners[path].get("parameters", {}).get(name)) is int
+            and (LIKE_A_SEED.fullmatch(name) or (not self.first and REPLICATE_NAME.fullmatch(name)))
+        ]
+        if len(fixed) == 1 and not self.first:
+            yield Doubt(
+                "constant-seed",
+                "{subject} is the same in all replicates",
+                (fixed[0],),
+                f"If it is the model's seed, set seed_parameter={fixed[0]}.",
+            )
+        elif fixed and self._settings.further_seeds is None:
+            yield Doubt(
+                "constant-further-seeds",
+                f"{{subjects}} {'is' if len(fixed) == 1 else 'are'} the same in all replicates",
+                tuple(fixed),
+                f"To give each run its own, set 'further_seeds=[{','.join([*further, *fixed])}]'.",
+            )
+
+    def _expect_valid(self) -> None:
+        settings, first = self._settings, self.first
+        if first and settings.seed_is_given and value_at(settings.parameters, first) is not None:
+            raise ConfigurationError(
+                "experiment.seeds gives this parameter its values. Leave it out",
+                key=f"parameters.{first}",
+            )
+        if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):
+            raise ConfigurationError(SET_PER_REPLICATE, key=f"parameters.{first}")
+        if self._signature.get("takes_any"):
+            return
+        named = {
+            "seed_parameter": filter(None, [settings.seed_parameter]),
+            "further_seeds": settings.further_seeds or (),
+        }
+        for key, given in named.items():
+            expect_known(
+                "parameter", [path.split(".")[0] for path in given], names_of(self._signature), key
+            )

@@ -1,0 +1,137 @@
+"""The files that hold a model's parameters, and their contents for one run."""
+
+from __future__ import annotations
+
+import io
+import os
+import tokenize
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.user_models.edits.document import Document
+from quorumlab.sim_core.user_models.edits.formats import parameter_file
+from quorumlab.sim_core.user_models.edits.python_source import PythonSource
+from quorumlab.sim_core.user_models.edits.templates import Template
+from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
+from quorumlab.sim_core.user_models.model_process.generators import derived_seed
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.version import Version
+
+
+class EditedFiles:
+    """A script with constants, a `parameter_file` and `templates`, by their names in a version."""
+
+    def __init__(
+        self,
+        settings: ExternalSettings,
+        version: Version,
+        store: VersionStore,
+        script: Values | None,
+    ) -> None:
+        """Read the files. `script` has the `source` and `constants` of a model that is a script.
+
+        Raises:
+            ConfigurationError: one of them cannot be edited.
+        """
+        self._version, self._store = version, store
+        self.originals: dict[str, bytes] = {}
+        self.editables: dict[str, Document] = {}
+        self.notebook: str | None = None
+        """The name of the model, if it is a notebook. Its content here is its code."""
+        if script is not None:
+            self._add_script(settings.program, script)
+        if settings.parameter_file is not None:
+            name = self._read(settings.parameter_file, "parameter_file")
+            self.editables.setdefault(name, parameter_file(name, self.originals[name]))
+        names = [self._read(path, "templates") for path in settings.templates]
+        self.templates = {name: Template(name, self.originals[name]) for name in names}
+        self.takes: dict[str, set[str]] = {}
+        """The top-level parameters of each editable file."""
+        for name, file in reversed(self.editables.items()):
+            # In a script, `rate = config["rate"] / 60` is no place for the file's `rate`.
+            computed = file.others.keys() - set().union(*self.takes.values())
+            self.takes[name] = file.defaults.keys() | computed
+
+    @property
+    def fields(self) -> list[str]:
+        """The dotted names in the templates."""
+        return list(dict.fromkeys(name for each in self.templates.values() for name in each.fields))
+
+    @property
+    def names(self) -> set[str]:
+        """The top-level parameters that go into a file."""
+        found = set[str]().union(*self.takes.values())
+        return found | {field.partition(".")[0] for field in self.fields}
+
+    def contents(
+        self,
+        changed: Values,
+        parameters: Values,
+        seeds: Mapping[str, int],
+        taken: Collection[str] = (),
+    ) -> dict[str, bytes]:
+        """Return the files of a run: with its `changed` values, and templates with all `parameters`.
+
+        A seed that is `taken` by an argument, or by an earlier file, gets a value of its own.
+
+        Raises:
+            ConfigurationError: a key is unknown, or a value cannot be written there.
+        """
+        contents, taken = dict(self.originals), set(taken)
+        for name, file in self.editables.items():
+            own_seeds = {
+                path: derived_seed(seed, name) if path in taken else seed
+                for path, seed in seeds.items()
+                if path.partition(".")[0] in self.takes[name]
+            }
+            taken |= own_seeds.keys()
+            own = with_values(
+                {k: v for k, v in changed.items() if k in self.takes[name]}, own_seeds
+            )
+            contents[name] = file.edited(own) if own else contents[name]
+        for name, template in self.templates.items():
+            filling = Template(name, contents[name]) if name in self.editables else template
+            contents[name] = filling.filled(with_values(parameters, {**seeds}))
+        return contents
+
+    def for_import(self, parameters: Values) -> dict[str, bytes]:
+        """Return the templates with any values, so that a model that reads them can be imported."""
+        missing = {field: 1 for field in self.fields if value_at(parameters, field) is None}
+        return self.contents({}, parameters, missing) if self.templates else {}
+
+    def _add_script(self, path: str, script: Values) -> None:
+        if path.endswith(".ipynb"):
+            name = self.notebook = self._name_of(path)
+            self.originals[name], encoding = script["source"].encode(), "utf-8"
+        else:
+            name = self._read(path, "--model")
+            encoding, _ = tokenize.detect_encoding(io.BytesIO(self.originals[name]).readline)
+        self.editables[name] = PythonSource(name, script["source"], script["constants"], encoding)
+
+    def _name_of(self, path: str) -> str:
+        return os.path.relpath(absolute(path, self._version.start), self._version.root)
+
+    def _read(self, path: str, key: str) -> str:
+        name = self._name_of(path)
+        if name not in self.originals:
+            file = self._version.files.get(name)
+            if file is None or not file.is_copied:
+                raise ConfigurationError(
+                    f"each run needs its own copy of {path}, so it must lie in "
+                    f"{self._version.root} and have at most {MAX_COPIED_BYTES >> 20} MiB",
+                    key=key,
+                )
+            self.originals[name] = self._store.content(file.sha256)
+        return name
+
+
+def value_at(values: Any, path: str) -> Any:
+    """Return what a dotted name leads to in nested dictionaries, or None."""
+    for part in path.split("."):
+        values = values.get(part) if isinstance(values, dict) else None
+    return values

@@ -1,0 +1,77 @@
+"""Decide which values of a file are recorded as defaults."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Container, Mapping
+from typing import Any
+
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.sim_core.user_models.model_process.calling.arguments import is_plain, key_text
+
+Path = tuple[str, ...]
+Values = dict[str, Any]
+MAX_CHARACTERS = 1_000
+MAX_VALUES = 100
+"""A large dictionary with more values is data. One with fewer is a section of settings."""
+SECRET = re.compile(
+    r"pass(word|wd|phrase)|(secret|token|credential)s?(?![a-z])"
+    r"|(api|access|private|secret|licen[cs]e|auth)_?key|(?<![a-z])(pwd|pass|auth(orization)?)$"
+)
+
+
+def is_secret(name: str) -> bool:
+    """Return whether a name looks like that of a secret.
+
+    >>> [is_secret(name) for name in ("apiKey", "DB_PASSWORD", "secretion", "tokenizer")]
+    [True, True, False, False]
+    """
+    return bool(SECRET.search(re.sub(r"(?<=[a-z])(?=[A-Z])|\W", "_", name).lower()))
+
+
+def split(
+    values: Mapping[Any, Any], hidden: Container[Path], path: Path = ()
+) -> tuple[Values, Values]:
+    """Return the defaults and the other names. The `hidden` paths are among the others."""
+    defaults: Values = {}
+    others: Values = {}
+    for key, value in values.items():
+        name = key_text(key)
+        inner = (*path, name)
+        if inner in hidden:
+            others[name] = None
+        elif isinstance(value, dict) and value:
+            recorded, rest = split(value, hidden, inner)
+            if _count(recorded) > MAX_VALUES and len(json.dumps(recorded)) > MAX_CHARACTERS:
+                recorded, rest = {}, _names(value)
+            defaults |= {name: recorded} if recorded else {}
+            others |= {name: rest} if rest else {}
+        elif _is_recorded(value, inner):
+            defaults[name] = json.loads(json.dumps(value))
+        else:
+            others[name] = None
+    return defaults, others
+
+
+def _is_recorded(value: Any, path: Path) -> bool:
+    is_small = is_plain(value) and len(json.dumps(value)) <= MAX_CHARACTERS
+    return is_small and not _has_secret(value, path)
+
+
+def _has_secret(value: Any, path: Path) -> bool:
+    if isinstance(value, dict):
+        return any(_has_secret(part, (*path, str(key))) for key, part in value.items())
+    if isinstance(value, list | tuple):
+        return any(_has_secret(part, path) for part in value)
+    return isinstance(value, str) and (any(map(is_secret, path)) or without_logins(value) != value)
+
+
+def _count(value: Any) -> int:
+    return sum(map(_count, value.values())) if isinstance(value, dict) else 1
+
+
+def _names(value: Any) -> Any:
+    if isinstance(value, dict) and value:
+        return {key_text(key): _names(part) for key, part in value.items()}
+    return None

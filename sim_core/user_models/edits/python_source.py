@@ -1,0 +1,103 @@
+"""Edit the constants of a Python script."""
+
+from __future__ import annotations
+
+import ast
+import math
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from quorumlab.sim_core.user_models.edits.defaults import Path, Values
+from quorumlab.sim_core.user_models.edits.document import Document, Edits, is_same
+from quorumlab.sim_core.user_models.edits.text import Text, spliced
+from quorumlab.sim_core.user_models.model_process.calling.arguments import (
+    REPLACE,
+    converted,
+    key_text,
+)
+from quorumlab.sim_core.user_models.model_process.calling.literals import Parsed, items_of
+
+COMPUTED = object()
+
+
+class PythonSource(Document):
+    """A script, with what `find_constants` has found in it.
+
+    The script may be for a newer Python, so only its literals are parsed here.
+    """
+
+    def __init__(
+        self, name: str, source: str, constants: list[Values], encoding: str = "utf-8"
+    ) -> None:
+        self._spans: dict[Path, list[tuple[int, int]]] = {}
+        values: Values = {}
+        conflicts: dict[Path, str] = {}
+        for constant in constants:
+            path, literal = tuple(constant["path"]), constant["literal"]
+            value = COMPUTED if literal is None else ast.literal_eval(literal)
+            (values.setdefault(path[0], {}) if len(path) > 1 else values)[path[-1]] = value
+            for keys, conflict in constant.get("item_conflicts", ()):
+                conflicts[(*path, *map(key_text, keys))] = conflict
+            if constant["conflict"]:
+                conflicts[path] = constant["conflict"]
+                continue
+            for start, end in constant["spans"]:
+                self._spans.setdefault(path, []).append((start, end))
+                if isinstance(value, dict):
+                    parsed = Parsed(f"({source[start:end]})")
+                    self._scan(parsed, next(ast.iter_child_nodes(parsed.tree.body[0])), path, start)
+        updated = [tuple(each["path"]) for each in constants if each.get("is_updated")]
+        super().__init__(name, Text(source, encoding), values, conflicts, updated)
+
+    def _scan(self, parsed: Parsed, node: ast.AST, path: Path, offset: int) -> None:
+        """Note the spans of a dictionary's values, so that the others keep their text."""
+        for key, value in (items_of(node) or {}).items():
+            inner = (*path, key_text(key))
+            start, end = (offset + each - len("(") for each in parsed.span(value))
+            self._spans.setdefault(inner, []).append((start, end))
+            self._scan(parsed, value, inner, offset)
+
+    def _converted(self, value: Any, default: Any) -> Any:
+        return converted(value, None if default is COMPUTED else default)
+
+    def _edits(
+        self, changes: Mapping[str, Any], values: dict[Any, Any], path: Path
+    ) -> Iterator[tuple[Path, Any]]:
+        for name, value in changes.items():
+            if values.get(name) is COMPUTED and isinstance(value, dict) and not value.get(REPLACE):
+                raise self._refusal(
+                    (*path, name),
+                    "it is computed, so its keys are unknown. Move the value to a constant of its "
+                    f"own, or give the whole dictionary with {REPLACE}: true",
+                )
+        return super()._edits(changes, values, path)
+
+    def _written(self, edits: Edits) -> str:
+        new = []
+        for path, value in edits.items():
+            if path not in self._spans:
+                raise self._refusal(path, "a class cannot be replaced whole. Set its attributes")
+            text = _python(value)
+            try:
+                is_right = is_same(ast.literal_eval(text), value)
+            except (ValueError, SyntaxError):
+                is_right = False
+            if not is_right:
+                raise self._refusal(path, "Python has no literal for this value. Use another")
+            new += [(start, end, text) for start, end in self._spans[path]]
+        return spliced(self._text.body, new)
+
+
+def _python(value: Any) -> str:
+    """Return a value's repr, but in ASCII, with sets in a fixed order and a literal for infinity."""
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{_python(k)}: {_python(part)}" for k, part in value.items()) + "}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_python, value))}]"
+    if isinstance(value, tuple):
+        return f"({', '.join(map(_python, value))}{',' if len(value) == 1 else ''})"
+    if isinstance(value, set) and value:
+        return "{" + ", ".join(sorted(map(_python, value))) + "}"
+    if isinstance(value, float) and math.isinf(value):
+        return repr(value).replace("inf", "1e999")
+    return ascii(value)

@@ -1,0 +1,328 @@
+"""A process of a user's model, with the copy of the project in which it works."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import time
+import weakref
+from collections.abc import Callable, Generator, Hashable
+from functools import partial
+from typing import Any
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.editing import EditedFiles
+from quorumlab.sim_core.user_models.isolation import Forks
+from quorumlab.sim_core.user_models.model_process.calling.head_start import HEAD_START
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.libraries import COPY, SHARE_AT
+from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
+from quorumlab.sim_core.user_models.parameters import Call, call_of
+from quorumlab.sim_core.user_models.process import ModelProcess
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.shared_libraries import (
+    ACCEPTED,
+    SOCKET,
+    LibraryProcess,
+    LibraryServer,
+)
+from quorumlab.sim_core.user_models.signatures import signature_of
+from quorumlab.sim_core.user_models.spare import Spare
+from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.version import Version, library_differences
+from quorumlab.sim_core.versions.written import WrittenFiles
+
+log = logging.getLogger(__name__)
+MAX_CALLS = 100
+SPARES: dict[Hashable, Spare] = {}
+"""Processes that wait for the next host of their key."""
+
+
+class Host:
+    """A model's process, and the copy of its version in which it works."""
+
+    def __init__(self, settings: ExternalSettings, version: Version, store: VersionStore) -> None:
+        """Make the copy. The process starts when it is first needed."""
+        self.python, self.program = settings.python, settings.program
+        self.key, self._job = key_of(settings), settings.hydra.job
+        self._inherited: dict[str, str] = {}
+        """The environment of this process when the model's was started."""
+        self._spare = spare = SPARES.pop(self.key, None)
+        if spare is not None:
+            spare.await_pause()
+        self.store, self.checkout = (
+            store,
+            Checkout(version, store, spare.checkout if spare else None),
+        )
+        self.written = WrittenFiles(store.workspace, name_of(settings.program))
+        self.expected = store.expected(version.id)
+        """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
+        self.is_clean = True
+        self.is_proved = False
+        self.start_seconds = 0.0
+        """How long the process took to import the model."""
+        self.cannot_resume: str | None = None
+        """Why the first checkpoint has failed its proof."""
+        self.unshared_warm_ups: dict[str, Doubt] = {}
+        """See `SharedWarmUp`."""
+        self.description: Description = {}
+        """That of the last process."""
+        self.forks, self.last_isolation = Forks(), ""
+        self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
+        """Settings of earlier releases with their bindings; see `with_binding`."""
+        self._isolation = settings.isolation
+        self._edited: dict[tuple[Any, ...], EditedFiles] = {}
+        self._signatures: dict[tuple[Any, ...], dict[str, Any]] = {}
+        self._for_import: dict[str, bytes] = {}
+        if settings.templates and parts_of(settings.program):
+            self._for_import = EditedFiles(settings, version, store, None).for_import(
+                settings.parameters
+            )
+        self._process: ModelProcess | None = None
+        self._stop: Callable[[], object] = lambda: None
+        self._calls: dict[int, tuple[ExternalSettings, Call]] = {}
+        self.is_for_workers = False
+        """Whether the first process is to import the libraries for the workers of this machine too."""
+        self.libraries = ACCEPTED.get((self.key, version.id))
+        self.library_process: LibraryProcess | None = None
+        """The process behind `libraries`, if this host has started it."""
+
+    def process(self) -> ModelProcess:
+        """Return the process, ready for a run in an unchanged copy.
+
+        Raises:
+            ModelFailed: the model cannot be loaded, or has other libraries than its version.
+        """
+        if self._process is None or not self._process.is_usable():
+            self._stop()
+            self.checkout.release()
+            self.checkout.reset()
+            self.checkout.edit(self._for_import)
+            began = time.monotonic()
+            spare, self._spare, had_libraries = self._spare, None, self.libraries
+            self._process, self.is_clean = self._start(spare), False
+            self.description = self._process.description
+            ahead = spare or had_libraries  # a new interpreter would need their time too
+            self.start_seconds = time.monotonic() - began + (ahead.import_seconds if ahead else 0)
+            self._stop = weakref.finalize(self, self._process.close)
+            if self._isolation == "none":
+                self.checkout.settle()
+        if not self.is_clean:
+            self.checkout.reset()
+            self.is_clean = True
+        return self._process
+
+    def ask(
+        self, request: Request, poll: Callable[[], None], max_mb: float | None = None
+    ) -> Generator[Response]:
+        """Put a request's `edits` into an unchanged copy, send it, and yield the responses.
+
+        Raises:
+            ModelFailed: the model has failed.
+        """
+        self.process()
+        ask, seconds = partial(self.ask, max_mb=max_mb), self.start_seconds
+        self.last_isolation = self.forks.isolation(request, self.description, ask, seconds)
+        if self.forks.is_proved is False and self._isolation is None:
+            self._isolation = "process"  # runs may need what the import holds, such as a lock
+            self.end_process()
+        process, self.is_clean = self.process(), False
+        self.checkout.edit(request.get("edits", {}))
+        if request.get("saves") or request.get("resume"):
+            self.checkout.save_stamps()
+        sent = request | {"edits": {}, "isolation": self.last_isolation, "sent_at": time.time()}
+        return process.ask(sent, poll, max_mb)
+
+    @property
+    def answering(self) -> ModelProcess:
+        """The process that has got the last request."""
+        assert self._process is not None
+        return self._process
+
+    def end_process(self) -> None:
+        """Stop the process and all that it has started. The next run gets a new one."""
+        self._stop()
+
+    def follow_environment(self) -> None:
+        """End a process that has inherited other variables than this one has now."""
+        if self._inherited != dict(os.environ):
+            self.end_process()
+            self.libraries = None
+            for known in (self._signatures, self._calls):
+                known.clear()
+
+    def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
+        """Return the files that hold the model's parameters.
+
+        Raises:
+            ConfigurationError: one cannot be edited.
+        """
+        key = kind == "script", settings.parameter_file, settings.templates
+        if key not in self._edited:
+            script = self.description["known"] if kind == "script" else None
+            self._edited[key] = EditedFiles(settings, self.checkout.version, self.store, script)
+        return self._edited[key]
+
+    def signature(self, settings: ExternalSettings) -> dict[str, Any]:
+        """Return the parameters that the model takes under its binding."""
+        assert settings.binding is not None
+        return self.signature_as(settings, settings.binding.kind, settings.binding.method)
+
+    def signature_as(self, settings: ExternalSettings, kind: str, method: str) -> dict[str, Any]:
+        """Return the parameters that the model takes if it is run in this way."""
+        key = kind, method, settings.parameter_file, settings.templates
+        if key not in self._signatures:
+            files = self.edited_files(settings, kind)
+            self._signatures[key] = signature_of(self.description, kind, method, files)
+        return self._signatures[key]
+
+    def call(self, settings: ExternalSettings) -> Call:
+        """Return what the model is given. The replicates of a point share their settings."""
+        if id(settings) not in self._calls:
+            if len(self._calls) >= MAX_CALLS:
+                self._calls.clear()
+            call = call_of(settings, self.signature(settings), self.description.get("words", []))
+            self._calls[id(settings)] = settings, call
+        return self._calls[id(settings)][1]
+
+    def explained(self, error: ModelFailed) -> str:
+        """Return an error with the user's own paths, and with advice if it is about a hidden output."""
+        text = self.checkout.as_original(str(error))
+        if hidden := [name for name in self.checkout.version.outputs if name in text]:
+            text += (
+                f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
+            )
+        return text
+
+    def close(self) -> None:
+        """End the process and remove the copy."""
+        self._stop()
+        self.libraries = self.library_process = None
+        (self._spare or self.checkout).close()
+
+    def as_spare(self) -> Spare:
+        """Start a process that waits in this copy for the next version."""
+        return Spare(self.checkout, self._new_process({HEAD_START: "1"}), self._conditions())
+
+    def _conditions(self) -> object:
+        """Return what, beyond `key`, decides how a process starts and which modules it finds."""
+        version = self.checkout.version
+        names = sorted(version.files), version.folders, version.modules
+        variables = {k: v for k, v in os.environ.items() if not k.startswith("QUORUMLAB_")}
+        return self.checkout.root, self.checkout.cwd, names, self._isolation, variables
+
+    def _forked_process(self) -> ModelProcess | None:
+        """Return a process that has the model's libraries already, or None if there is none."""
+        if self.is_for_workers:
+            self.is_for_workers, address = False, self.checkout.own_folder / SOCKET
+            first = self._new_process(WORKER_ENVIRONMENT | {SHARE_AT: str(address)})
+            pause = first.await_pause()
+            if pause is None:
+                return None
+            if "not_shared" in pause:
+                log.debug("each worker imports the model's libraries: %s", pause["not_shared"])
+                return first
+            first.send({})  # it begins to serve
+            self.library_process = LibraryProcess(first.close)
+            self.libraries = LibraryServer(address, first.environment, pause["isolation_seconds"])
+        if self.libraries is None:
+            return None
+        try:
+            process = self._new_process({}, self.libraries)
+        except ModelFailed as error:
+            log.debug("no fork has the model's libraries: %s", error)
+            return None
+        return None if process.await_pause() is None else process
+
+    def _new_process(
+        self, variables: dict[str, str], server: LibraryServer | None = None
+    ) -> ModelProcess:
+        checkout, version = self.checkout, self.checkout.version
+        root = str(checkout.project)
+        copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
+        variables = (
+            variables
+            | self._job.fixed()
+            | {
+                COPY: json.dumps(copy | {"isolation": self._isolation}),
+                "PWD": str(checkout.cwd),
+            }
+        )
+        python = self.python and (
+            str(version.start / self.python) if "/" in self.python else self.python
+        )
+        return ModelProcess(
+            python,
+            self._program_in_copy(),
+            checkout.cwd,
+            variables,
+            checkout.own_folder,
+            self._job.without_secrets,
+            server,
+        )
+
+    def _start(self, spare: Spare | None) -> ModelProcess:
+        checkout, version = self.checkout, self.checkout.version
+        self._inherited = dict(os.environ)
+        process = spare.resume(self._conditions()) if spare else self._forked_process()
+        process = process or self._new_process({})
+        try:
+            found = process.description["libraries"]
+        except ModelFailed as error:
+            raise ModelFailed(self.explained(error)) from error
+        if signatures := process.description.get("signatures"):
+            process.description["signatures"] = self._portable(signatures, is_default=False)
+        if advice := process.description.get("step_advice"):
+            process.description["step_advice"] = checkout.as_original(advice)
+        now = {name: found.get(name, was) for name, was in version.libraries.items()}
+        if changes := library_differences(version.libraries, now):
+            process.close()
+            raise ModelFailed(
+                f"{os.uname().nodename} has other libraries than the experiment began with: "
+                f"{listed(changes)}. Install those versions, or start anew with quorumlab run"
+            )
+        return process
+
+    def _portable(self, value: Any, *, is_default: bool) -> Any:
+        """Return defaults that are the same in every copy, also if they were made from `__file__`.
+
+        One that was read from a copied variable gets its name, since defaults are stored.
+        """
+        if isinstance(value, dict):
+            return {
+                key: self._portable(part, is_default=is_default or key == "parameters")
+                for key, part in value.items()
+            }
+        if isinstance(value, list):
+            return [self._portable(part, is_default=is_default) for part in value]
+        if not isinstance(value, str):
+            return value
+        if value.startswith(str(self.checkout.top)):
+            return os.path.relpath(value, self.checkout.cwd)
+        text = self.checkout.as_original(value)
+        return self._job.without_secrets(text) if is_default else text
+
+    def _program_in_copy(self) -> str:
+        version, parts = self.checkout.version, parts_of(self.program)
+        if parts is None or not parts[0].endswith(".py"):
+            return self.program
+        file = absolute(parts[0], version.start)
+        if not file.is_relative_to(version.root):
+            file = file.parent.resolve() / file.name
+        return f"{self.checkout.path_of(file)}:{parts[1]}"
+
+
+def key_of(settings: ExternalSettings) -> Hashable:
+    """Return what runs must have in common to share a process. A model may read variables on import.
+
+    Raises:
+        ConfigurationError: a variable that is to be copied is not set.
+    """
+    job = settings.hydra.job
+    return settings.python, settings.program, *sorted(job.env_set.items()), *job.copied().items()

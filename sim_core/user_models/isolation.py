@@ -1,0 +1,76 @@
+"""Choose where a request is executed. Without `/proc`, a trial shows whether a fork will do."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterable
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
+
+STEPS, SPARE_SECONDS = 5, 3.0
+Ask = Callable[[Request, Callable[[], None]], Iterable[Response]]
+
+
+class Forks:
+    """What is known about the forks of one model's process."""
+
+    is_proved: bool | None = None
+    """The result of the trial, if there was one."""
+
+    def isolation(
+        self, request: Request, model: Description, ask: Ask, import_seconds: float
+    ) -> str:
+        """Return the user's choice, or else the quickest exact one. A trial never shares a process."""
+        chosen, is_trial = request["isolation"], request["task"] or request.get("is_protected")
+        if chosen is not None and not (chosen == "none" and is_trial):
+            return chosen
+        if model.get("obstacle_to_fork"):
+            return "process"
+        is_python = request["binding"]["kind"] not in ("command", "program")
+        if is_python and model.get("is_fork_unchecked") and self.is_proved is None:
+            self.is_proved = _agree(request, ask, 2 * import_seconds + SPARE_SECONDS)
+        return "process" if self.is_proved is False else "fork"
+
+    def give_up(self) -> bool:
+        """After a signal has ended a run, go on with interpreters if only the trial spoke for forks.
+
+        Apple's libraries reject a fork with various signals, among them SIGKILL. If the signal had
+        another cause, such as a lack of memory, the interpreter gets it too, and the run fails.
+
+        Returns:
+            Whether forks are given up now, so that the run deserves another try.
+        """
+        if not self.is_proved:
+            return False
+        self.is_proved = False
+        return True
+
+
+def time_limit(
+    seconds: float, reason: str, error: type[Exception] = ModelFailed
+) -> Callable[[], None]:
+    """Return a function that raises an error once some time has passed."""
+    end = time.monotonic() + seconds
+
+    def poll() -> None:
+        if time.monotonic() > end:
+            raise error(reason)
+
+    return poll
+
+
+def _agree(request: Request, ask: Ask, seconds: float) -> bool:
+    """Return whether a short run ends in time in a fork, and as it does in a new interpreter."""
+    short = request | {"task": None, "saves": False, "resume": None, "is_protected": True}
+    short["steps"], ends = min(request["steps"], STEPS), set()
+    for isolation in ("fork", "process"):
+        try:
+            *_, last = ask(
+                short | {"isolation": isolation}, time_limit(seconds, "it takes too long")
+            )
+        except ModelFailed:  # if the run fails too, it says so
+            return False
+        ends.add(json.dumps([last["metrics"], last["series"]], sort_keys=True))
+    return len(ends) == 1

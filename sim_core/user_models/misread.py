@@ -1,0 +1,41 @@
+"""Tell the stored results that a release before 0.5.0 may have read wrongly.
+
+Their experiments keep them, but no other experiment gets them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+
+READERS = "readers"
+"""Key of the version of the readers, in the details of a run that has tables or a `collect.file`."""
+VERSION = 2
+
+
+def may_be_misread(settings: ExternalSettings, details: Mapping[str, Any], folder: Path) -> bool:
+    """Return whether today's readers may give other values for a result with its files in `folder`."""
+    if READERS in details:
+        return False
+    file, tables = settings.collect.file, descriptions(details)
+    if (file and ".json" not in file) or details.get("source") == "recorder":
+        return True  # totals and decimal signs; the tables of a DataRecorder
+    for name, table in tables.items():
+        has_steps = table.last_step is not None
+        is_of_agents = has_steps and name.endswith("agents")
+        if has_steps and (table.last_step or 0) < details.get("length", int(is_of_agents)):
+            return True  # the last step was not collected, or the clock stood still
+        types = _types_in(folder / table_file(name, tables))
+        if "timestamp" in types or (is_of_agents and "<" in types):
+            return True  # a lost time zone; lists and records that change in place
+    return False
+
+
+def _types_in(file: Path) -> str:
+    import pyarrow.parquet as pq  # slow, and most runs have no tables
+
+    return " ".join(map(str, pq.read_schema(file).types))

@@ -1,0 +1,330 @@
+"""Adapter for user-supplied models. Runs execute in a separate process of the user's Python."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.model_interface.capabilities import (
+    Checkpointing,
+    Hashing,
+    Placement,
+    PointNames,
+    Preparation,
+    Rehearsing,
+    SeedCheck,
+    Sizing,
+)
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
+from quorumlab.sim_core.model_interface.model import Model, Note
+from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
+from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
+from quorumlab.sim_core.runs.signatures import signing_key
+from quorumlab.sim_core.schema import dump_for_key
+from quorumlab.sim_core.user_models.binding import Binding
+from quorumlab.sim_core.user_models.branching import ExternalBranching
+from quorumlab.sim_core.user_models.cluster import needs_of, on_node
+from quorumlab.sim_core.user_models.detection.detect import (
+    detected,
+    with_binding,
+    with_dictionaries,
+)
+from quorumlab.sim_core.user_models.frozen import (
+    SOURCE_KEYS,
+    expect_unchanged,
+    moved_program,
+    save_versions,
+    todays_version,
+)
+from quorumlab.sim_core.user_models.given_seeds import ExternalSeed
+from quorumlab.sim_core.user_models.intervention import SECTION, completed_section
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.checkpoints.snapshots import FIRST_SECONDS
+from quorumlab.sim_core.user_models.parameters import given_parameters, missing
+from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.project_versions import ExternalVersions
+from quorumlab.sim_core.user_models.provenance import ExternalProvenance
+from quorumlab.sim_core.user_models.rehearsal import (
+    notes_without_rehearsal,
+    rehearse,
+)
+from quorumlab.sim_core.user_models.request import binding_of, edited_files, seed_of
+from quorumlab.sim_core.user_models.run import ExternalRun
+from quorumlab.sim_core.user_models.settings import (
+    DEFAULT_STEPS,
+    ExternalExperiment,
+    ExternalSettings,
+    name_of,
+)
+from quorumlab.sim_core.user_models.trials.intervention import expect_fitting, expect_stepped
+from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
+from quorumlab.sim_core.versions.version import Version
+
+__all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
+NOT_IN_KEYS = {
+    *SOURCE_KEYS,
+    "check_seed",
+    "checkpoints",
+    "frozen",
+    "extendable",
+    "binding",
+    "run_as",
+    "resources",
+    "hydra",
+}
+IN_KEYS = ExternalSettings.model_fields.keys() - NOT_IN_KEYS
+UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
+"""The bytes that tell the NaN of a record from all numbers."""
+
+
+class External(
+    Model,
+    Preparation,
+    Sizing,
+    Checkpointing,
+    PointNames,
+    Placement,
+    SeedCheck,
+    Rehearsing,
+    Hashing,
+    ExternalBranching,
+    ExternalProvenance,
+    ExternalVersions,
+    ExternalRecording,
+    ExternalSeed,
+    ReleasedMembers,
+):
+    """A user's function, class, command or program."""
+
+    name = "external"
+    settings = ExternalSettings
+    experiment = ExternalExperiment
+    derived_keys = ("binding", "resources")
+    informative_keys = ("share",)
+    change_section = SECTION
+    checks_seed = True
+    usual_seed_advice = "name its seed: seed_parameter=NAME"
+    state_is_code = True
+    first_checkpoint_seconds = FIRST_SECONDS
+    is_first_step_slow = False
+    rehearses_every_step = True
+
+    def version(self) -> str:
+        """Return the protocol version. The hash of the model's code is part of its settings."""
+        return "2"
+
+    def declared_metrics(self, config: ExternalExperiment) -> dict[str, Metric]:
+        """Return what the user has declared."""
+        return {name: declared.meaning() for name, declared in config.metrics.items()}
+
+    def together(self, settings: ExternalSettings) -> int:
+        """Return 1: runs are executed one after the other."""
+        del settings
+        return 1
+
+    def complete(self, values: dict[str, Any]) -> dict[str, Any]:
+        """Freeze the project, and add its version, its binding and its default parameters to the settings.
+
+        Raises:
+            ConfigurationError: the model cannot be loaded, or a parameter is unknown.
+        """
+        if not values.get("program"):
+            raise ConfigurationError(
+                "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
+            )
+        values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
+        section = completed_section(values)
+        values.pop(SECTION, None)
+        values |= {SECTION: section} if section else {}
+        given = _settings_in(values)
+        name = values.get("experiment", {}).get("name")
+        is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
+        version = todays_version(given, name, is_for_workers=is_for_workers)
+        given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+        found = with_dictionaries(_detected(given, values), host_of(given), values)
+        expect_stepped(found, host_of(given))
+        return values | {
+            **_findings(found, values),
+            "code": version.code,
+            "frozen": version.id,
+            "extendable": _is_extendable(version, found),
+        }
+
+    def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
+        """Give an older experiment a binding, today's seeding, and today's project if it has no version."""
+        if values["binding"]:
+            return _with_todays_reading(values)
+        if "{" not in values["program"] and parts_of(values["program"]) is None:
+            return values | self._renewed(values | {"run_as": "program"}) | {"run_as": None}
+        return self._renewed(values)
+
+    def _renewed(self, values: dict[str, Any]) -> dict[str, Any]:
+        if values["frozen"]:
+            return values | _findings(_detected(_settings_in(values), values), values)
+        if not values["checkpoints"]:  # its interval had no effect, and was stored all the same
+            values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
+        program = moved_program(values["program"], Path(values["workspace"]))
+        return self.complete(
+            values | {"program": program, "checkpoints": values["checkpoints"] or None}
+        )
+
+    def prepare(self, points: Sequence[ExternalSettings]) -> None:
+        """Store the frozen project, and make sure that checkpoints can be signed."""
+        save_versions(points)
+        if any(point.simulation.steps > 1 and point.checkpoints is not False for point in points):
+            signing_key()
+
+    def needs(self, config: ExternalExperiment, points: Sequence[ExternalSettings]) -> Needs:
+        """Return the resources and requirements that the user has named, and the stored versions."""
+        return needs_of(config, points)
+
+    def on_node(
+        self, settings: ExternalSettings, folder: Path | None, *, is_installed: bool
+    ) -> ExternalSettings:
+        """Load the stored version on this node, and check its libraries and large inputs."""
+        return on_node(settings, folder, is_installed=is_installed)
+
+    def digest(self, kind: str, n: int, records: bytes) -> bytes:
+        """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
+        if UNDEFINED[-1] not in records or UNDEFINED not in records:  # one byte is found faster
+            return digest_records(kind, n, records)
+        entries = np.frombuffer(records, dtype=STEP_METRIC.record, count=n)
+        values = entries[~np.isnan(entries["value"])]
+        return digest_records(kind, len(values), values.tobytes())
+
+    def as_of(self, version: str) -> Model:
+        """Return the model that hashed the runs of a protocol version."""
+        return _FirstProtocol() if version == "1" else self
+
+    def identity(self, settings: ExternalSettings) -> dict[str, Any]:
+        """Return the settings without file paths. Include the horizon if runs cannot be extended."""
+        identity = dump_for_key(settings, include=IN_KEYS)
+        del identity["simulation"]["steps"]
+        if settings.stop_when == "not running":  # as in all releases
+            del identity["stop_when"]
+        if settings.binding is not None and settings.binding.confirmed:
+            identity["seed_parameter"] = None
+            del identity["further_seeds"]
+        if settings.binding is not None and settings.binding.corrections:
+            identity["corrections"] = list(settings.binding.corrections)
+            if "libraries" in settings.binding.corrections:  # see `why_outdated`
+                identity["indirect_libraries"] = True
+        if settings.isolation != "none":  # the others give the same results
+            del identity["isolation"]
+        if settings.seeding != "separate":  # the keys of earlier releases
+            del identity["seeding"]
+        if env_set := settings.hydra.job.env_set:
+            identity["hydra"] = {"job": {"env_set": dict(env_set)}}
+        identity["program"] = name_of(settings.program)
+        if not settings.extendable:
+            identity["steps"] = settings.simulation.steps
+        return identity
+
+    def check(self, settings: ExternalSettings) -> None:
+        """Check that required parameters are set and that the model's version can still be run.
+
+        Raises:
+            ConfigurationError: a parameter is missing or cannot be written, the intervention does not fit,
+                or an input without a copy has changed.
+        """
+        current_planning_cache().once(
+            f"unchanged {settings.frozen}", lambda: expect_unchanged(settings)
+        )
+        host = host_of(settings)
+        described(host)
+        settings = with_binding(settings, host)
+        binding = binding_of(settings)
+        signature = host.signature(settings)
+        if names := missing(host.call(settings), binding, signature):
+            assignments = " ".join(f"parameters.{name}=..." for name in names)
+            text = f"{name_of(settings.program)} needs values: {assignments}"
+            if set(names) & set(signature.get("of_step", ())):
+                text += f"\n{host.description['step_advice']}"
+            raise ConfigurationError(text)
+        edited_files(settings, Replicate(0, 0), host)
+        expect_stepped(settings, host)
+        expect_fitting(settings, host)
+
+    def start(
+        self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
+    ) -> ExternalRun:
+        """Start or resume a run."""
+        (replicate,) = replicates
+        return ExternalRun(settings, replicate, options)
+
+    def rehearsal_notes(
+        self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
+    ) -> list[Note]:
+        """Execute a few full runs, and check the seed."""
+        return rehearse(settings, seed, after_step)
+
+    def notes_without_rehearsal(
+        self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]
+    ) -> list[Note]:
+        """Describe the binding, the parameters and the results."""
+        return notes_without_rehearsal(settings, results, details)
+
+
+EXTERNAL = External()
+
+
+class _FirstProtocol(External):
+    """Verifies the runs of protocol 1, whose digests cover gaps too."""
+
+    digest = Hashing.digest
+
+
+def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
+    """Return whether runs of different horizons have the same key."""
+    from quorumlab.sim_core.user_models.reuse import horizons_in_keys
+
+    kind, program = binding_of(settings).kind, name_of(settings.program)
+    if kind != "steps":  # the others get their number of steps
+        return kind == "program" and bool(settings.checkpoints)
+    horizons: set[int] = current_planning_cache().once(
+        f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)
+    )
+    return settings.simulation.steps not in horizons
+
+
+def _with_todays_reading(values: dict[str, Any]) -> dict[str, Any]:
+    """Return stored values, with a new binding if an earlier release was wrong to read again."""
+    stored = Binding.model_validate(values["binding"])
+    if not (stored.trial and stored.trial.is_outdated and "read_again" in stored.guessed):
+        return values
+    found = binding_of(_detected(_settings_in(values), values))
+    if "collects_first" not in found.corrections:
+        return values
+    return values | {"binding": found.model_dump(mode="json") | {"guessed": list(stored.guessed)}}
+
+
+def _settings_in(values: dict[str, Any]) -> ExternalSettings:
+    """Return the user's settings among composed values, in which the steps may still be open."""
+    given = {key: values[key] for key in ExternalSettings.model_fields.keys() & values.keys()}
+    simulation = values["simulation"]
+    steps = DEFAULT_STEPS if simulation["steps"] is None else simulation["steps"]
+    given |= {"parameters": given_parameters(values["parameters"]), "binding": None}
+    return validated(ExternalSettings, given | {"simulation": simulation | {"steps": steps}})
+
+
+def _detected(given: ExternalSettings, values: dict[str, Any]) -> ExternalSettings:
+    has_steps = values["simulation"]["steps"] is not None
+    return detected(given, host_of(given), has_steps=has_steps, experiment=values)
+
+
+def _findings(found: ExternalSettings, values: dict[str, Any]) -> dict[str, Any]:
+    """Return the values that detection has filled in."""
+    return {
+        "parameters": found.parameters,
+        "simulation": values["simulation"] | {"steps": found.simulation.steps},
+        "seeding": found.seeding,
+        "binding": binding_of(found).model_dump(mode="json"),
+    }

@@ -1,0 +1,122 @@
+"""The messages between the engine and a model's process. Each is one line of JSON.
+
+An empty request gets the `Description`. Any other gets responses, up to one with `done` or `error`.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Literal, TypedDict
+
+from .protocol import Values
+
+Task = Literal["trial", "sample", "intervention", "own_way", "spell", "script", "measure"]
+
+
+class Request(TypedDict, total=False):
+    """A run, or a task that prepares or checks runs. `user_models.request` makes it."""
+
+    task: Task | None
+    binding: Values  # how the model is called and read
+    known: Any  # from the description, for a new interpreter
+    parameters: Values
+    classes: Values
+    steps: int
+    collect: Values
+    intervention: Values  # its `step`, `apply` and `values`
+    isolation: str | None  # without one, `Host.ask` chooses
+    is_protected: bool  # stop before a change outside the private copy
+    sent_at: float
+    # Seeds
+    replicate: int
+    seed: int
+    seeds: dict[str, tuple[str, int]]  # type and value, by parameter
+    seeding: str
+    is_seed_passed: bool
+    # Checkpoints
+    saves: bool
+    checkpoint_every: int | None
+    resume: Values | None
+    warm_up_end: int | None  # the step of a checkpoint for other runs
+    weighs_warm_up: bool  # leave that out if it costs more than it saves
+    # Parameters in files
+    edits: dict[str, bytes]  # written into the private copy, and not sent
+    has_edits: bool
+    notebook: str | None
+    constants: list[str]
+    # Arguments of tasks
+    own_way: Values
+    words: list[str]  # the names in the model's code
+    taken: list[str]  # names that `spell` must avoid
+    script: str
+    order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`
+    launcher: list[str]
+    source: str
+
+
+class Response(TypedDict, total=False):
+    """Some steps, a checkpoint, or the end."""
+
+    step: int
+    metrics: Values
+    earlier: str  # the steps before, see `gathering`
+    checkpoint: str
+    file: str  # the rest of a large checkpoint
+    gate: str  # a file that the engine removes when the model may go on
+    resumed: bool
+    error: str
+    # The end of a run
+    done: bool
+    length: int
+    is_running: bool  # whether the model would go on
+    changed: list[str]  # by its intervention
+    series: dict[str, list[float]]
+    units: dict[str, str]
+    source: str | None  # where the metrics were found
+    last_collected: Values
+    records: Values  # tables, see `reading.columns`
+    tables: dict[str, str]  # CSV files
+    empty_tables: list[str]
+    mesa_seed: int | None
+    warnings: list[Any]
+    opened: Values  # the files that it has used, see `opened.report`
+    holds_files: bool
+    cpu_seconds: float
+    isolation_seconds: float  # from the request to the call of the model
+    not_shared: str  # in the pause of `shared_libraries`: why the process stays an ordinary one
+    rss_mb: float
+    # The end of a task
+    trial: Values
+    collections: int
+    readings: list[Values]
+    means: Values
+    found: Values  # by `spell`, `measure` or `intervention`
+
+
+class Description(TypedDict, total=False):
+    """What is seen of a model without running it. `user_models.detection` chooses the binding from it."""
+
+    form: Any  # function, class, agentpy, hydra, script or command
+    signatures: dict[str, Values]  # by the method that would run it
+    fields: list[str]  # in the braces of a command
+    may_be_started: bool  # a script that is a command too
+    words: list[str]  # the names in its code
+    docstrings: list[str]
+    seed_words: list[str]
+    known: Values
+    opened: Values
+    libraries: dict[str, str]
+    has_indirect_libraries: bool
+    may_use_numpy: bool
+    obstacle_to_fork: str | None
+    is_fork_unchecked: bool  # the system does not show all obstacles
+    starts_slowly: bool
+    # Of a class
+    named_method: str
+    has_own_step: bool
+    has_metrics: bool
+    has_collector: bool
+    is_mesa: bool
+    is_scheduled: bool
+    can_end: bool
+    uncalled_setup: list[str]
+    step_advice: str

@@ -1,0 +1,1 @@
+"""The model's side of `user_models.trials`."""

@@ -1,0 +1,205 @@
+"""Check the user's parameters against a model's description, and decide what the model is given."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from functools import reduce
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
+from quorumlab.sim_core.user_models.binding import Binding
+from quorumlab.sim_core.user_models.model_process.calling.arguments import (
+    NUMBER_KEYS,
+    REPLACE,
+    key_text,
+)
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.signatures import names_of, nested, paths
+from quorumlab.sim_core.versions.fingerprints import OF_CELLS
+
+LITERAL = "ast:literal_eval"
+SIMILAR = 0.8
+IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
+WAYS_OUT = {
+    "script": f"A script's parameters are its constants. For arguments, use --model 'python FILE --NAME {{NAME}}'. {IN_A_FILE}",
+    "command": f"A command takes parameters in braces, as in {{NAME}}. {IN_A_FILE}. For the constants of a Python script, use --model FILE.py",
+}
+
+
+class Call(NamedTuple):
+    """What a model is given, apart from its seeds."""
+
+    parameters: Values
+    warnings: list[Doubt]
+    doubts: dict[str, Doubt]
+    """Why a parameter may have no effect, by its key. The results may show that it has."""
+
+
+def given_parameters(given: Any) -> Values:
+    """Return the user's parameters as JSON can hold them.
+
+    Raises:
+        ConfigurationError: they are no mapping.
+    """
+    if not isinstance(given or {}, dict):
+        raise ConfigurationError("parameters takes names and values: parameters.NAME=VALUE")
+    return {key_text(name): _with_text_keys(value) for name, value in (given or {}).items()}
+
+
+def recorded(
+    settings: ExternalSettings, signature: Values, kind: str, seeds: Sequence[str]
+) -> Values:
+    """Return the parameters to store with an experiment: the given ones and the plain defaults.
+
+    Raises:
+        ConfigurationError: a parameter is unknown.
+    """
+    try:
+        _expect_declared(
+            settings.parameters | dict.fromkeys(settings.classes), signature, settings.program
+        )
+    except ConfigurationError as error:
+        if error.code == "misspelt-parameter" or settings.parameter_file or settings.templates:
+            raise
+        raise ConfigurationError(
+            error, code=error.code, subjects=error.subjects, advice=WAYS_OUT.get(kind, IN_A_FILE)
+        ) from error
+    defaults = dict.fromkeys(signature.get("needed", [])) | signature.get("parameters", {})
+    return dict(_merged(reduce(_without, seeds, defaults), settings.parameters))
+
+
+def _without(values: Values, path: str) -> Values:
+    first, _, rest = path.partition(".")
+    if rest and isinstance(values.get(first), dict):
+        return values | {first: _without(values[first], rest)}
+    return {name: value for name, value in values.items() if name != path}
+
+
+def _expect_declared(given: Values, signature: Values, place: str) -> None:
+    for name, value in given.items():
+        if name not in names_of(signature) and not signature.get("takes_any"):
+            known = [path for path, _ in paths(signature, given)]
+            deeper = [path for path in known if path.endswith(f".{name}")]
+            expect_known("parameter", [name], deeper or known, place)
+        if isinstance(value, dict) and (inner := nested(signature, name)):
+            _expect_declared(value, inner, f"{place}, {name}")
+
+
+def _with_text_keys(value: Any) -> Any:
+    """Return a value that survives JSON.
+
+    >>> _with_text_keys({1: 0.2})
+    {'1': 0.2, '_number_keys_': ['1']}
+    """
+    if isinstance(value, list):
+        return [_with_text_keys(part) for part in value]
+    if not isinstance(value, dict):
+        return value
+    numbers = [key_text(key) for key in value if not isinstance(key, str)]
+    found = {key_text(key): _with_text_keys(part) for key, part in value.items()}
+    return found | {NUMBER_KEYS: numbers} if numbers else found
+
+
+def _merged(default: Any, given: Any) -> Any:
+    """Merge the given values into the defaults, recursively.
+
+    >>> _merged({"a": 1, "b": {"c": 2, "d": 3}}, {"b": {"c": 4}})
+    {'a': 1, 'b': {'c': 4, 'd': 3}}
+    """
+    if not _merges(default, given):
+        return given
+    return default | {name: _merged(default.get(name), value) for name, value in given.items()}
+
+
+def _merges(default: Any, given: Any) -> bool:
+    return isinstance(default, dict) and isinstance(given, dict) and not given.get(REPLACE)
+
+
+def _changed(defaults: Values, values: Values) -> Values:
+    """Return the values that are not their defaults.
+
+    >>> _changed({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}})
+    {'b': {'c': 4}}
+    """
+    changed = {}
+    for name, value in values.items():
+        if _merges(defaults.get(name), value):
+            if parts := _changed(defaults[name], value):
+                changed[name] = parts
+        elif name not in defaults or json.dumps(value, sort_keys=True) != json.dumps(
+            defaults[name], sort_keys=True
+        ):
+            changed[name] = value
+    return changed
+
+
+def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> Call:
+    """Return what the model is given: only what the user has set, and objects that it needs.
+
+    `words` are those of the model's code, to doubt names that `**kwargs` would swallow.
+    """
+    given = _changed(signature.get("parameters", {}), settings.parameters)
+    texts = [name for name, maker in settings.classes.items() if takes_text(maker)]
+    given |= {name: settings.parameters.get(name) for name in texts}
+    needed = signature.get("objects", {}).keys() & set(signature.get("needed", ()))
+    given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
+    warnings, doubts = [], {}
+    for key, value, owner in _given(given, signature, "parameters."):
+        name = key.rpartition(".")[2]
+        default = owner.get("parameters", {}).get(name)
+        is_text = isinstance(value, str) and name not in texts
+        if is_text and (value == "None" or isinstance(default, bool)):
+            text = f"{{subject}} is the text {value!r}"
+            warnings.append(
+                Doubt("text-for-flag", text, (key,), "Did you mean true, false or null?")
+            )
+        if is_text and value.lstrip("+-") == "inf" and not isinstance(default, str):
+            text = f"{{subject}} is the text {value!r}"
+            advice = (
+                "For the number, write .inf in a YAML file, and inf without quotes in an override"
+            )
+            warnings.append(Doubt("text-for-number", text, (key,), advice))
+        if is_text and name in owner.get("callables", ()):
+            text = f"{key} is the text {{subject}}, but its default is a function or class."
+            warnings.append(Doubt("text-for-function", text, (repr(value),)))
+        if doubt := _doubt(name, owner, words):
+            doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
+    return Call(given, warnings, doubts)
+
+
+def takes_text(maker: str) -> bool:
+    """Return whether an entry of `classes` turns a stored text back into a value from Python."""
+    return maker == LITERAL or maker.partition(":")[0].endswith(OF_CELLS)
+
+
+def _given(given: Values, signature: Values, prefix: str) -> Iterator[tuple[str, Any, Values]]:
+    """Yield the key and value of each given parameter, and the signature that it belongs to."""
+    for name, value in given.items():
+        yield prefix + name, value, signature
+        if isinstance(value, dict) and (inner := nested(signature, name)):
+            yield from _given(value, inner, f"{prefix}{name}.")
+
+
+def _doubt(name: str, signature: Values, words: list[str]) -> str | None:
+    """Return why a name that the model accepts is probably not meant."""
+    known = names_of(signature)
+    if name in (*known, REPLACE, NUMBER_KEYS, *words) or not name.isidentifier() or not words:
+        return None
+    similar = similar_names(name, known, likeness=SIMILAR)
+    if name[-1].isdigit() and not similar:  # the code may build it, as in f"x{i}"
+        return None
+    if similar := similar or similar_names(name, words, likeness=SIMILAR):
+        return did_you_mean(similar)
+    is_open = signature.get("is_data") or signature.get("has_config")
+    return None if is_open else "the model's code does not mention it."
+
+
+def missing(call: Call, binding: Binding, signature: Values) -> list[str]:
+    """Return the parameters that have neither a default nor a value."""
+    seeds = {str(path).split(".")[0] for path in (binding.seed_parameter, *binding.further_seeds)}
+    needed = signature.get("needed", ())
+    return [name for name in needed if call.parameters.get(name) is None and name not in seeds]

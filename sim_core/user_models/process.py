@@ -1,0 +1,332 @@
+"""The engine's handle on the process that runs a user's model."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import select
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import weakref
+from collections.abc import Callable, Generator, Iterator
+from contextlib import suppress
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any, cast
+
+import psutil
+
+from quorumlab.sim_core.errors import ModelFailed, RunFailed
+from quorumlab.sim_core.model_interface.evidence import Look
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
+from quorumlab.sim_core.user_models.model_process.position import (
+    POSITION,
+    STACK,
+    STEP,
+    STEP_BYTES,
+    step_counter,
+)
+from quorumlab.sim_core.user_models.model_process.protocol import MAX_LINE_BYTES
+from quorumlab.sim_core.user_models.model_process.reading.text import MAX_BYTES
+from quorumlab.sim_core.user_models.printed import PrintedOutput
+from quorumlab.sim_core.user_models.shared_libraries import ForkedModel, LibraryServer
+from quorumlab.sim_core.user_models.stacks import stack_below
+
+log = logging.getLogger(__name__)
+WORKER = Path(__file__).with_name("model_process") / "__main__.py"
+POLL_SECONDS = 0.5
+"""Interval between time and memory checks while waiting for the model."""
+MAX_SHOWN = 500
+"""Maximum characters of the model's output to include in an error."""
+DEFAULTS = {"MPLBACKEND": "Agg"}
+"""Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
+MAX_GROWTH_MB = 1_000
+"""Memory growth since the first run above which the process is replaced."""
+MIB = 2**20
+PIPE_BYTES = 2**16
+"""What a pipe holds. For a larger buffer, each read would ask the system for new memory."""
+MAX_OUTPUT_BYTES = 4 * MAX_BYTES
+"""Size of a run's printed output at which the older part is dropped."""
+
+
+class ModelProcess:
+    """A worker for one program, which executes runs one after the other."""
+
+    def __init__(
+        self,
+        python: str | None,
+        program: str,
+        cwd: Path,
+        variables: dict[str, str],
+        own_folder: Path,
+        without_secrets: Callable[[str], str],
+        server: LibraryServer | None = None,
+    ) -> None:
+        """Start the worker, as a fork of `server` if there is one. Its temporary files go into `own_folder`.
+
+        Raises:
+            ModelFailed: the interpreter cannot be started, or the server has ended.
+        """
+        self._first_mb = self._growth_mb = 0.0
+        self._is_answering = self._is_closed = False
+        self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
+        self.has_crashed = False
+        """Whether a signal that we did not send has ended it during a request."""
+        self.last_stack = ""
+        """Where the model stood when a limit stopped it."""
+        position = self._new_folder(own_folder)
+        (position / STEP).write_bytes(bytes(STEP_BYTES))
+        (position / STACK).touch()
+        self._step = step_counter(position)
+        environment = DEFAULTS | os.environ | variables
+        if python is not None and parts_of(program) is None:
+            environment["PATH"] = self._path_with(python, own_folder, environment)
+        self.environment = environment | {POSITION: str(position)}
+        self._process: subprocess.Popen[bytes] | ForkedModel
+        try:
+            if server is not None:
+                top = own_folder.parent
+                self._process = server.fork(top, self.environment, self._output.descriptor)
+            else:
+                self._process = subprocess.Popen(  # noqa: S603 - the user's own program
+                    [python or sys.executable, "-u", str(WORKER), program],
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=self._output.descriptor,
+                    env=self.environment,
+                    cwd=cwd,
+                    start_new_session=True,  # so that close() can kill the whole process group
+                )
+        except OSError as error:
+            raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
+        assert self._process.stdout is not None
+        copy = str(own_folder.parent)
+        self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
+        self._answers = select.poll()
+        self._answers.register(self._process.stdout, select.POLLIN)
+
+    def _new_folder(self, parent: Path) -> Path:
+        folder = Path(tempfile.mkdtemp(dir=parent))
+        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
+        return folder
+
+    def _path_with(self, python: str, parent: Path, environment: dict[str, str]) -> str:
+        """Return a search path on which `python` and `python3` are this interpreter."""
+        folder, found = self._new_folder(parent), Path(shutil.which(python) or python).absolute()
+        for name in ("python", "python3"):  # a link would lose the virtual environment
+            (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
+            (folder / name).chmod(0o700)
+        return os.pathsep.join([str(folder), *os.get_exec_path(environment), str(found.parent)])
+
+    def is_usable(self) -> bool:
+        """Return whether the process is alive, idle and within its growth limit.
+
+        After an interruption, it still has answers to its last request, which no other run may read.
+        """
+        is_idle = self._process.poll() is None and not self._is_answering
+        return is_idle and self._growth_mb <= MAX_GROWTH_MB
+
+    @cached_property
+    def description(self) -> Description:
+        """The model's description. Request it first: it imports the model.
+
+        Raises:
+            ModelFailed: the model cannot be loaded.
+        """
+        try:
+            (description,) = self.ask({}, lambda: None)
+        except ModelFailed:
+            self.close()  # it holds half of an import
+            raise
+        return cast("Description", description)
+
+    def await_pause(self, *, is_sent: bool = False) -> Response | None:
+        """Let a process go on to its next pause in the model's import, and return what it says there.
+
+        Return None if it has failed. If that is the model's fault, a new process will report it.
+        """
+        try:
+            (response,) = self.ask({}, lambda: None, is_sent=is_sent)
+        except ModelFailed as error:
+            log.debug("a process with a head start is not used: %s", error)
+            self.close()
+            return None
+        return response
+
+    def send(self, request: Request) -> None:
+        """Send a request without waiting. `ask` with `is_sent` then yields the responses."""
+        assert self._process.stdin is not None
+        with suppress(BrokenPipeError):  # the process has exited, which `ask` reports
+            self._process.stdin.write(json.dumps(request).encode() + b"\n")
+            self._process.stdin.flush()
+
+    def ask(
+        self,
+        request: Request,
+        poll: Callable[[], None],
+        max_mb: float | None = None,
+        *,
+        is_sent: bool = False,
+    ) -> Generator[Response]:
+        """Send a request and yield the responses, calling `poll` periodically.
+
+        Closing the generator before the last response kills the process.
+
+        Raises:
+            ModelFailed: the model raised an exception, or its process exited or exceeded `max_mb`.
+        """
+        self._output.replace()
+        self._step[0] = (request.get("resume") or {}).get("step", 0)
+        finished, self._is_answering = False, True
+        try:
+            if not is_sent:
+                self.send(request)
+            for line in self._lines(poll, max_mb):
+                response = json.loads(line)
+                finished = "done" in response or "error" in response
+                self._is_answering = not finished
+                if "error" in response:
+                    raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
+                yield self._without_printed_secrets(response) if finished else response
+                if finished and request.get("isolation") == "none":
+                    self._first_mb = self._first_mb or response["rss_mb"]
+                    self._growth_mb = response["rss_mb"] - self._first_mb
+                if finished:
+                    return
+            code = self._process.wait()
+            self.has_crashed = code < 0 and not self._is_closed
+            cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
+            if code == -signal.SIGKILL:
+                cause += " (sent by a user, or because memory ran out)"
+            raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
+        except RunFailed:
+            if not finished and self._process.poll() is None:
+                self.last_stack = self._stack()
+            raise
+        finally:
+            if not finished:
+                self.close()
+
+    def _without_printed_secrets(self, last: Any) -> Any:
+        """Return a last response. The words before a printed number have become the name of a metric."""
+        if not self._output.size():
+            return last
+        hide = self._without_secrets
+        for key in last.keys() & {"metrics", "series", "units"}:
+            last[key] = {hide(name) if " " in name else name: v for name, v in last[key].items()}
+        for warning in last.get("warnings", ()):
+            if isinstance(warning, dict):
+                warning["subjects"] = list(map(hide, warning["subjects"]))
+        return last
+
+    def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
+        assert self._process.stdout is not None
+        pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
+        size = 0
+        while True:
+            is_ready = self._answers.poll(1000 * POLL_SECONDS)
+            poll()
+            if time.monotonic() > last_check + POLL_SECONDS:
+                last_check = time.monotonic()
+                if self._output.size() > MAX_OUTPUT_BYTES:
+                    self._drop_old_output()
+                if max_mb is not None and (rss := self._memory_mb()) > max_mb:
+                    raise ModelFailed(
+                        f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
+                    )
+            if is_ready:
+                chunk = os.read(pipe, PIPE_BYTES)
+                *lines, rest = chunk.split(b"\n")
+                if lines:
+                    yield b"".join([*parts, lines[0]])
+                    yield from lines[1:]
+                    parts.clear()
+                parts.append(rest)
+                size = len(rest) if lines else size + len(rest)
+                if size > MAX_LINE_BYTES:
+                    raise ModelFailed(
+                        f"the model sent more than {MAX_LINE_BYTES // MIB} MiB at once"
+                    )
+            if self._process.poll() is not None and not (is_ready and chunk):
+                return
+
+    def _memory_mb(self) -> float:
+        """Return the resident memory of the process and its descendants, in MiB."""
+        rss = 0
+        with suppress(psutil.NoSuchProcess):
+            worker = psutil.Process(self._process.pid)
+            for process in (worker, *worker.children(recursive=True)):
+                with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                    rss += _own_bytes(process)
+        return rss / MIB
+
+    def appending(self) -> set[str]:
+        """Return the files that the process and its descendants have open to append. Only Linux tells."""
+        paths = set()
+        for process in self._descendants():
+            with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                paths |= {f.path for f in process.open_files() if "a" in getattr(f, "mode", "")}
+        return paths
+
+    def _descendants(self) -> list[psutil.Process]:
+        with suppress(psutil.NoSuchProcess):
+            if self._process.poll() is None:
+                return psutil.Process(self._process.pid).children(recursive=True)
+        return []
+
+    def printed(self, most: int) -> bytes:
+        """Return the last bytes that the model has printed during this run."""
+        return self._output.last(most)
+
+    @property
+    def step(self) -> int:
+        """The steps that the current run has completed. Its responses may be behind."""
+        return self._step[0]
+
+    def look(self) -> Look:
+        """Say where the current run stands. Any thread may ask."""
+        return Look(self.step, self._stack, self._output.news())
+
+    def _drop_old_output(self) -> None:
+        """Cut the output short, while the model is paused so that none of the newest is lost."""
+        os.killpg(self._process.pid, signal.SIGSTOP)
+        try:
+            self._output.replace(self.printed(MAX_BYTES + 1))
+        finally:
+            os.killpg(self._process.pid, signal.SIGCONT)
+
+    def _with_output(self, error: str) -> str:
+        """Append the end of the model's output during this run to an error message."""
+        text = self.printed(4 * MAX_SHOWN).decode(errors="replace").strip()[-MAX_SHOWN:]
+        return f"{error}\n  model output: {shortened(text, MAX_SHOWN)}" if text else error
+
+    def close(self) -> None:
+        """Kill the process and its descendants."""
+        if self._is_closed:  # the PID may have been reused
+            return
+        self._is_closed = True
+        for process in self._descendants():  # they may have left the process group
+            with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                process.kill()
+        with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left
+            os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.wait()
+        for pipe in (self._process.stdin, self._process.stdout):
+            with suppress(BrokenPipeError):  # a request that was not read
+                pipe.close()  # type: ignore[union-attr]
+
+
+def _own_bytes(process: psutil.Process) -> int:
+    try:
+        memory = process.memory_full_info()  # forks share most of theirs
+    except psutil.AccessDenied:  # macOS tells that only to root
+        return int(process.memory_info().rss)
+    return int(getattr(memory, "pss", memory.uss))

@@ -1,0 +1,112 @@
+"""The description of a run that a model's process gets."""
+
+from __future__ import annotations
+
+import hashlib
+from functools import lru_cache
+
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.user_models.binding import Binding
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.intervention import STEP, values_of
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
+from quorumlab.sim_core.user_models.model_process.generators import derived_seed
+from quorumlab.sim_core.user_models.model_process.messages import Request
+from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
+
+FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
+
+
+@lru_cache(maxsize=256)
+def seed_of(seed: int, replicate: int, seed_type: str | None = None) -> int:
+    """Return a replicate's seed, which is below 2**32 and the same at every point.
+
+    >>> seed_of(1, 0), seed_of(1, 1)
+    (996108454, 1553053142)
+    """
+    digest = hashlib.sha256(f"{seed}:{replicate}".encode()).digest()
+    derived = int.from_bytes(digest[:4], "little")
+    return derived % 2**31 if seed_type == "int31" else derived
+
+
+def binding_of(settings: ExternalSettings) -> Binding:
+    """Return the binding of settings that `detection` has completed."""
+    assert settings.binding is not None
+    return settings.binding
+
+
+def model_seed(settings: ExternalSettings, replicate: Replicate) -> int:
+    """Return the seed that the model gets."""
+    if settings.seed_is_given:
+        return replicate.seed
+    return seed_of(replicate.seed, replicate.number, binding_of(settings).seed_type)
+
+
+def seeding_of(settings: ExternalSettings) -> Seeding:
+    """Return how generators are seeded. A given seed that no parameter takes goes to all, as by hand."""
+    is_for_all = settings.seed_is_given and binding_of(settings).seed_parameter is None
+    return "shared" if is_for_all else settings.seeding
+
+
+def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tuple[str, int]]:
+    """Return the type and value of the seed for each parameter that takes one."""
+    binding, seed = binding_of(settings), model_seed(settings, replicate)
+    further = {} if settings.seeding == "shared" else binding.further_seeds
+    seeds = {path: (str(kind), derived_seed(seed, f".{path}")) for path, kind in further.items()}
+    if binding.seed_parameter:
+        seeds[binding.seed_parameter] = binding.seed_type, seed
+    return seeds
+
+
+def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -> dict[str, bytes]:
+    """Return the contents of the files that hold a run's parameters.
+
+    Raises:
+        ConfigurationError: a key is unknown, or a value cannot be written.
+    """
+    files = host.edited_files(settings, binding_of(settings).kind)
+    if not files.originals:
+        return {}
+    seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
+    of_files = host.signature(settings).get("of_files", ())
+    arguments = [path for path in seeds if path.partition(".")[0] not in of_files]
+    return files.contents(host.call(settings).parameters, settings.parameters, seeds, arguments)
+
+
+def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
+    """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
+    binding, seeds = binding_of(settings), seeds_of(settings, replicate)
+    of_files = host.signature(settings).get("of_files", ())
+    request: Request = {
+        "task": None,
+        "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},
+        "parameters": {
+            k: v for k, v in host.call(settings).parameters.items() if k not in of_files
+        },
+        "classes": settings.classes,
+        "seed": model_seed(settings, replicate),
+        "seeds": {
+            path: seed for path, seed in seeds.items() if path.partition(".")[0] not in of_files
+        },
+        "is_seed_passed": binding.seed_parameter is not None,
+        "seeding": seeding_of(settings),
+        "replicate": replicate.number,
+        "steps": settings.simulation.steps,
+        "collect": vars(settings.collect),
+        "isolation": settings.isolation,
+        "saves": False,
+        "checkpoint_every": None,
+        "resume": None,
+        "has_edits": False,
+        "known": None if binding.kind == "script" else host.description.get("known"),
+    }
+    if (step := settings.intervention.get(STEP)) is not None:
+        function, values = settings.intervention.get(APPLY), values_of(settings.intervention)
+        request["intervention"] = {"step": step, "apply": function, "values": values}
+    if edits := edited_files(settings, replicate, host):
+        request |= {"edits": edits, "has_edits": True}
+    if binding.kind == "script":
+        files = host.edited_files(settings, binding.kind)
+        request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
+        request["constants"] = [*settings.parameters, *seeds]
+    return request

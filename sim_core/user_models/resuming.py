@@ -1,0 +1,134 @@
+"""What a checkpoint of a user's model holds, and the proof that it can be relied on."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import numpy as np
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_interface.simulation import Arrays
+from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.usage import usage_of
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.mentions import absolute
+
+
+@dataclass(frozen=True)
+class Saved:
+    """A run at a checkpoint."""
+
+    step: int = 0
+    state: str = ""
+    """The model's part, in Base64. Only the model's process looks into it."""
+    results: dict[str, float] = field(default_factory=dict)
+    inputs: dict[str, str] = field(default_factory=dict)
+    """The run's manifest so far."""
+    used: Values = field(default_factory=dict)
+    """The record of what it has used of its version so far."""
+    appended: dict[str, int] = field(default_factory=dict)
+    """The size of each file that the run appends to, as far as it is delivered at a shorter horizon."""
+    beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
+    """The size and hash of what the run has found in each file that it appends to."""
+    first_responses: list[Values] = field(default_factory=list)
+    """For the check of the seed, if that is still to come."""
+    verdict: Details = field(default_factory=Details)
+    """The result of that check."""
+    why_started_over: str = ""
+    """Why an earlier checkpoint of the run has failed."""
+    parts: Parts | None = None
+    """The rest of the model's part, if that is large."""
+    may_branch: bool = False
+    """Whether other runs may start from it; see `SharedWarmUp.may_branch`."""
+    is_borrowed: bool = False
+    """Whether it is the warm-up of another run."""
+    seconds: float = 0.0
+    """How long its steps have taken."""
+    opening: list[Values] = field(default_factory=list)
+    """The metrics of its first steps. If a run that starts here is checked, only these may be repeated."""
+
+    @classmethod
+    def of(cls, arrays: Arrays) -> Saved:
+        """Read what `arrays` has returned."""
+        state = base64.b64encode(arrays["state"].tobytes()).decode()
+        parts = arrays.parts if isinstance(arrays, LargeState) else None
+        return cls(state=state, parts=parts, **json.loads(arrays["run"].tobytes()))
+
+    def arrays(self) -> Arrays:
+        """Return the checkpoint as the engine stores it."""
+        values = {key: value for key, value in vars(self).items() if key not in ("state", "parts")}
+        contents = {"state": base64.b64decode(self.state), "run": json.dumps(values).encode()}
+        arrays = {name: np.frombuffer(each, dtype=np.uint8) for name, each in contents.items()}
+        return arrays if self.parts is None else LargeState(arrays, self.parts)
+
+
+def take_parts(response: Response) -> Parts | None:
+    """Take the file of a checkpoint's response, if it has one. The model waits for that."""
+    return TakenFile(Path(response["file"])) if "file" in response else None
+
+
+def resume_from(response: Response) -> Values:
+    """Return a request's `resume` for a checkpoint whose file has not been taken yet."""
+    file = {"file": response["file"]} if "file" in response else {}
+    return {"step": response["step"], "state": response["checkpoint"], **file}
+
+
+@contextmanager
+def unpacked(saved: Saved, host: Host) -> Iterator[Values]:
+    """Yield a request's `resume`. The model must read a large state before the block ends.
+
+    Raises:
+        CheckpointMismatch: its parts have changed since their signature was checked.
+        FileWriteError: the temporary folder is full.
+    """
+    resume = {"step": saved.step, "state": saved.state}
+    if saved.parts is None:
+        yield resume
+        return
+    path = host.checkout.own_folder / "resumed"
+    try:
+        expand(saved.parts, path)
+        yield resume | {"file": str(path)}
+    finally:
+        path.unlink(missing_ok=True)
+
+
+def has_same_inputs(saved: Saved, host: Host) -> bool:
+    """Return whether a run finds the files that its steps up to a checkpoint have used."""
+    checkout = host.checkout
+    if saved.used and not usage_of(checkout).contents.agrees_with(saved.used):
+        return False
+    return all(fingerprint(absolute(n, checkout.start)) == was for n, was in saved.inputs.items())
+
+
+def prove(
+    host: Host, settings: ExternalSettings, request: Request, poll: Callable[[], None]
+) -> None:
+    """Resume a version's first checkpoint in a fresh process. Set `host.cannot_resume` if that fails."""
+    version = host.checkout.version
+    proof = host.store.folder / "resumable" / version.code
+    if host.is_proved or proof.exists():
+        return
+    host.is_proved = True
+    try:
+        with closing(Host(settings, version, host.store)) as fresh:
+            fresh.forks = host.forks
+            for response in fresh.ask(request, poll):
+                if "resumed" in response:
+                    break
+    except ModelFailed as error:
+        host.cannot_resume = str(error).partition("\n")[0]
+    else:
+        if host.store.folder.is_dir():
+            write_whole(proof, "")

@@ -1,0 +1,417 @@
+"""One run of a user's model: its request, and its responses as progress."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Generator, Iterator
+from contextlib import closing
+from dataclasses import replace
+from itertools import islice
+from pathlib import Path
+
+import numpy as np
+
+from quorumlab.sim_core.errors import CheckpointMismatch, ModelFailed
+from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_interface.evidence import (
+    MAX_PRINTED_BYTES,
+    Evidence,
+    Look,
+    SeparateProcess,
+)
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.runs.run_files import PRINTED
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.user_models.detection.detect import with_binding
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.misread import VERSION
+from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
+from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.request import binding_of, model_seed, prepared_request
+from quorumlab.sim_core.user_models.resuming import (
+    Saved,
+    has_same_inputs,
+    prove,
+    resume_from,
+    take_parts,
+    unpacked,
+)
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.shared_warm_up import SharedWarmUp
+from quorumlab.sim_core.user_models.steps import Steps, by_name, one_by_one
+from quorumlab.sim_core.user_models.trials.check import Check
+from quorumlab.sim_core.versions.manifest import Opened
+
+PROGRAM_EVERY = 50
+"""Default steps between the checkpoints of a program, which cannot time them."""
+PROOF_SHARE = 0.02
+"""Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
+KEPT_RESPONSES = 5
+"""Steps that a resumed run repeats to check its seed."""
+REPEATED_WARM_UP_SECONDS = 10.0
+"""The check simulates a shared warm-up of up to this time again."""
+MAX_SHOWN_PARAMETERS = 8
+"""Of more parameters, an error shows only those that the user has set."""
+UNREAD_EDITS = Doubt(
+    "edits-not-read",
+    "Runs did not read their edited copy of {subjects}, so its parameters had no effect",
+    advice="The model must open it by a relative path.",
+)
+CANNOT_RESUME = Doubt("cannot-resume", "Interrupted runs start over: {subjects}.")
+NO_STEP = Doubt(
+    "no-step",
+    "The model took no step, because it was at its end from the start",
+    advice="If it was not, set stop_when=never.",
+)
+APPENDED_TWICE = Doubt(
+    "appended-twice",
+    "The check of the seed repeated one run, which appended to {subjects} again",
+    advice="To avoid that, set check_seed=false.",
+)
+
+
+class ExternalRun(SeparateProcess):
+    """One run of a user's model. It starts with the first call of `advance`."""
+
+    def __init__(
+        self,
+        settings: ExternalSettings,
+        replicate: Replicate,
+        options: ExecutionOptions,
+        *,
+        is_dry: bool = False,
+        host: Host | None = None,
+    ) -> None:
+        """Find or start the model's process. A dry run takes no checkpoints and records nothing.
+
+        With `options.is_trial`, it records nothing either, but takes the checkpoints of a real run.
+
+        Raises:
+            ModelFailed: the model cannot be loaded.
+        """
+        self._host = host or host_of(settings)
+        self._host.process()
+        settings = with_binding(settings, self._host)
+        self._settings, self._replicate, self._options = settings, replicate, options
+        self._binding = binding_of(settings)
+        self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
+        self._first = self._reported = self._saved.step
+        """The first step of the next progress, and the step after the last one."""
+        self._warm_up = SharedWarmUp(settings, self._host)
+        is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
+        if is_refused or not has_same_inputs(self._saved, self._host):
+            self._saved, self._first = Saved(), 0
+        self._step, self._results = self._saved.step, self._saved.results
+        self._seed = model_seed(settings, replicate)
+        self._after_step: Callable[[int], None] = lambda _: None
+        self._call = self._host.call(settings)
+        naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
+        self._folder = RunFolder(
+            self._host, naming, self._saved, settings.inputs, is_dry=is_dry or options.is_trial
+        )
+        self._warnings: list[Doubt | str] = [*self._call.warnings]
+        self._warnings += self._binding.doubts or self._binding.warnings
+        self._why_started_over = self._saved.why_started_over
+        self._saves = not is_dry and self._can_save()
+        self._verdict, self._opening = self._saved.verdict, list(self._saved.opening)
+        self._check = self._new_check()
+        self._began, self._has_asked = time.monotonic(), False
+        self._responses = self._run()
+
+    def _new_check(self) -> Check | None:
+        """Return the check, if this is the run to be repeated.
+
+        The script of a follower simulates the warm-up itself, and so also shows whether the saved one
+        was complete. If that would take long, it repeats only the first steps, as for any long run.
+        """
+        saved, is_chosen = self._saved, self._options.is_checked
+        earlier = saved.first_responses
+        if is_chosen and saved.is_borrowed and saved.seconds > REPEATED_WARM_UP_SECONDS:
+            earlier = saved.opening
+        is_checked = earlier or (is_chosen and (saved.is_borrowed or not saved.step))
+        if not (is_checked and self._settings.check_seed):
+            return None
+        is_follower = saved.is_borrowed and not earlier
+        return Check(self._settings, self._replicate, self._host, earlier, is_follower=is_follower)
+
+    def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
+        """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
+
+        Raises:
+            ModelFailed: the model has failed.
+        """
+        del to_step
+        self._after_step, horizon = after_step, self._settings.simulation.steps
+        tables: list[Steps] = []
+        saved, done = None, Response()
+        for response in self._responses:
+            if self._check is not None:
+                self._check.note(response)
+            self._step = response.get("step", horizon)
+            if "checkpoint" not in response:
+                self._results = _results(response)
+                done = response if "done" in response else done
+                if "length" not in done:  # otherwise a driver has sent its steps
+                    tables.append(Steps.of(response, self._step))
+                    self._note_opening(response)
+            elif self._step <= self._first:
+                take_parts(response)
+            elif (saved := self._save(response)) and saved.step < horizon:
+                progress = Progress(
+                    results={},
+                    state=saved.arrays(),
+                    metrics=by_name(tables, self._first, saved.step),
+                    step=saved.step,
+                    has_started_over=self._first < self._reported,
+                )
+                self._first = self._reported = saved.step
+                return [progress]
+        self._step = horizon
+        series = {
+            stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
+        }
+        details, collected = self._finish(done)
+        if saved is not None:
+            delivered = dict(self._folder.delivered)
+            saved = replace(
+                saved,
+                first_responses=[],
+                verdict=self._verdict,
+                appended=delivered,
+                why_started_over="",
+            )
+        return [
+            Progress(
+                results={k: None if math.isnan(v) else v for k, v in self._results.items()},
+                state=None if saved is None else saved.arrays(),
+                metrics=by_name(tables, self._first, horizon) | series,
+                cpu_seconds=done.get("cpu_seconds", 0.0),
+                isolation_seconds=done.get("isolation_seconds", 0.0)
+                * (not self._settings.isolation),
+                rss_mb=done.get("rss_mb", 0.0),
+                details=details,
+                files=collected.files,
+                large_files=collected.large_files,
+                outputs=collected.outputs,
+                step=horizon,
+                has_started_over=self._first < self._reported,
+            )
+        ]
+
+    def _note_opening(self, response: Response) -> None:
+        if len(self._opening) < KEPT_RESPONSES and self._warm_up.end and "step" in response:
+            for each in islice(one_by_one([response]), KEPT_RESPONSES):
+                if each["step"] == len(self._opening) + 1 <= KEPT_RESPONSES:
+                    self._opening.append(each["metrics"])
+
+    def look(self) -> Look:
+        """Say where the run stands. Until its request, the process has the output of another."""
+        return self._host.answering.look() if self._has_asked else Look(self._step, str)
+
+    def evidence(self) -> Evidence:
+        """Return what the run has printed and written before it failed."""
+        if not self._has_asked:
+            return Evidence(self._step)
+        printed = (process := self._host.answering).printed(MAX_PRINTED_BYTES)
+        try:
+            files = self._folder.after_failure()
+        except OSError as error:
+            files = {NOT_KEPT: f"Its files cannot be read: {error}\n".encode(errors="replace")}
+        files |= {PRINTED: printed} if printed else {}
+        return Evidence(process.step, process.last_stack, files)
+
+    def _can_save(self) -> bool:
+        """Return whether the run takes checkpoints. Warn if the user's interval has no effect."""
+        wanted, is_program = self._settings.checkpoints, self._binding.kind == "program"
+        can_save = bool(wanted) if is_program else self._binding.is_stepwise
+        if not (can_save or wanted is False or self._options.times_checkpoints):
+            needed = "checkpoints=true" if is_program else "a class with step()"
+            text = f"checkpoint.every needs {needed}, so interrupted runs start over."
+            self._warnings.append(Doubt("no-checkpoints", text, ("checkpoint.every",)))
+        return can_save and wanted is not False
+
+    def _run(self) -> Generator[Response]:
+        """Yield the run's responses. If its fork crashes, a new interpreter may start it over."""
+        try:
+            yield from self._from(self._saved)
+        except ModelFailed:
+            has_crashed = self._has_asked and self._host.answering.has_crashed
+            if not (has_crashed and self._host.forks.give_up()):
+                raise
+            yield from self._from(Saved())
+
+    def _from(self, saved: Saved) -> Generator[Response]:
+        """Yield the responses after the checkpoint. If that does not hold, start over."""
+        saves = self._saves and self._host.cannot_resume is None
+        if saved.step and self._settings.checkpoints is not False:
+            is_program = self._binding.kind == "program"
+            try:
+                with unpacked(saved, self._host) as resume:
+                    responses = self._ask(self._request(resume, saves=saves))
+                    first = next(responses)  # a class has repeated the recorded steps by then
+            except (ModelFailed, CheckpointMismatch) as error:
+                if is_program and isinstance(error, ModelFailed):
+                    raise
+                why = str(error).partition("\n")[0]
+                if saved.is_borrowed:
+                    self._warm_up.has_failed(why)
+                else:
+                    self._why_started_over = why
+            else:
+                if is_program:
+                    yield first
+                yield from responses
+                return
+        self._folder.start_over()
+        self._first = self._step = 0
+        yield from self._ask(self._request(saves=saves))
+
+    def _save(self, response: Response) -> Saved | None:
+        """Return a checkpoint with all else that the run needs later, or None if it is of no use."""
+        saved = Saved(
+            response["step"], response["checkpoint"], self._results, verdict=self._verdict
+        )
+        is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
+        is_due = is_cheap or not self._options.times_checkpoints
+        if is_due and self._binding.kind != "program":
+            request = self._request(resume_from(response)) | {"steps": saved.step}
+            prove(self._host, self._settings, request, lambda: self._after_step(self._step))
+        parts = take_parts(response)
+        if self._host.cannot_resume is not None:
+            return None
+        opened = Opened(**response.get("opened", {}))
+        self._folder.at_checkpoint(opened, self._warm_up.files_after(saved.step))
+        return replace(
+            saved,
+            parts=parts,
+            may_branch=self._warm_up.may_branch(opened, saved.step),
+            seconds=self._saved.seconds + time.monotonic() - self._began,
+            opening=self._opening,
+            why_started_over=self._why_started_over,
+            inputs=dict(self._folder.manifest),
+            used=dict(self._folder.used),
+            appended=dict(self._folder.delivered),
+            beginnings=dict(self._folder.beginnings),
+            first_responses=self._check.steps[:KEPT_RESPONSES] if self._check else [],
+        )
+
+    def _finish(self, done: Response) -> tuple[Details, Collected]:
+        """Return the details and files of the run, and repeat it if it is the one to be checked."""
+        if self._why_started_over:
+            text = "Some runs started over, as their checkpoint failed: {subjects}."
+            self._warnings.append(Doubt("started-over", text, (self._why_started_over,)))
+        opened = Opened(**done["opened"])
+        unread = [] if self._saved.step else self._host.checkout.unread_edits(opened.read)
+        is_lasting = self._binding.kind == "program" or "holds_files" in done
+        collected = self._folder.at_end(opened, is_lasting=is_lasting)
+        details: Details = {"seed": self._seed, "used": self._folder.used}
+        if source := done.get("source"):
+            details["source"] = source
+        if (mesa_seed := done.get("mesa_seed")) is not None:
+            details["mesa_seed"] = mesa_seed
+        if self._call.doubts:
+            details["doubts"] = {key: each.to_json() for key, each in self._call.doubts.items()}
+        if units := done.get("units"):
+            details["units"] = {stored_name(name): unit for name, unit in units.items()}
+        if self._folder.manifest:
+            details["inputs"] = self._folder.manifest
+        outputs = collected.outputs.entries if collected.outputs else ()
+        if appended := [output.name for output in outputs if output.kind == "appended"]:
+            details["appended"] = appended
+        if printed := self._host.answering.printed(MAX_PRINTED_BYTES):
+            collected.files[PRINTED] = printed
+        collected.add_tables(done["tables"])
+        if records := done.pop("records", None):
+            aside = self._host.checkout.own_folder
+            details["tables"] = collected.add_records(records, self._replicate.number, aside)
+        if records or self._settings.collect.file:
+            details["readers"] = VERSION
+        if earlier := done.get("last_collected"):
+            details["last_collected"] = {
+                stored_name(name): value for name, value in earlier.items()
+            }
+        if "empty_tables" in done:
+            details["empty_tables"] = done["empty_tables"]
+        warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
+        if unread:
+            warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
+        if self._host.cannot_resume is not None:
+            warnings.append(replace(CANNOT_RESUME, subjects=(self._host.cannot_resume,)))
+            self._warm_up.has_failed(self._host.cannot_resume)
+        warnings += self._warm_up.warnings(done["warnings"])
+        if "changed" in done:
+            details["changed"] = done["changed"]
+        if (length := done.get("length", done.get("step"))) is not None:
+            details["length"] = length
+        if length == 0:
+            warnings.append(NO_STEP)
+        if done.get("is_running"):  # `details_for` leaves it out where the user chose the steps
+            details["is_cut_off"] = True
+        if self._check is not None:
+            if twice := self._folder.appended_in_place(opened):
+                warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))
+            self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
+        details |= self._verdict
+        warnings += map(from_stored, details.get("warnings", ()))
+        # The checkpoint of an earlier release has the sentence of a warning that may come again.
+        distinct = {str(each): each for each in warnings}.values()
+        stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
+        return details | {"warnings": stored} if stored else details, collected
+
+    def _request(self, resume: Values | None = None, *, saves: bool = False) -> Request:
+        options = self._options
+        by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
+        every = by_default if options.times_checkpoints else options.checkpoint_every
+        return prepared_request(self._settings, self._replicate, self._host) | {
+            "checkpoint_every": every if saves else None,
+            "saves": saves,
+            "resume": resume,
+            "warm_up_end": None if self._warm_up.obstacle else self._warm_up.end,
+            "weighs_warm_up": self._settings.checkpoints is None and options.times_checkpoints,
+        }
+
+    def _ask(self, request: Request) -> Generator[Response]:
+        """Send a request and yield the model's responses."""
+        self._host.process()
+
+        def poll() -> None:
+            self._has_asked = True
+            self._after_step(self._host.answering.step)
+
+        try:
+            with closing(self._host.ask(request, poll, self._options.memory_mb)) as responses:
+                for response in responses:
+                    yield response
+                    if "gate" in response:
+                        Path(response["gate"]).unlink(missing_ok=True)
+        except ModelFailed as error:
+            shown = self._settings.parameters
+            shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
+            change = {f"intervention.{k}": v for k, v in self._settings.intervention.items()}
+            values = {**shown, **change, "seed": self._seed}
+            problem = self._host.explained(error)
+            given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
+            lines = ["", given, *self._ways_out(problem, self._host.last_isolation)]
+            raise ModelFailed(problem, advice="\n  ".join(lines)) from error
+
+    def _ways_out(self, error: str, isolation: str) -> Iterator[str]:
+        """Yield the settings that may help against an error of the model."""
+        seed = self._binding.seed_parameter
+        if seed and "'int' object has no attribute" in error:
+            yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
+        if self._seed >= 2**31 and (not self._binding.is_python or "Overflow" in error):
+            yield "If the seed is too large for the model, as for R or Java, set seed_type=int31"
+        if "'dict' object has no attribute" in error:
+            yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
+        if "'float' object cannot be interpreted as an integer" in error:
+            yield "If a parameter must be a whole number, write it as 10000, not as 1e4 or 10000.0"
+        if isolation == "fork" and any(name in error for name in ("SIGSEGV", "SIGABRT", "fork")):
+            yield "If a library does not survive a fork, set isolation=process"
+
+
+def _results(response: Response) -> dict[str, float]:
+    return {stored_name(name): value for name, value in response["metrics"].items()}

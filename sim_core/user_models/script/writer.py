@@ -1,0 +1,136 @@
+"""Write the script of one run: plain Python that gives the run's numbers without quorumlab."""
+
+from __future__ import annotations
+
+import difflib
+import os
+import re
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.model_process.generators import derived_seed
+from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.process import DEFAULTS
+from quorumlab.sim_core.user_models.request import (
+    binding_of,
+    edited_files,
+    model_seed,
+    prepared_request,
+)
+from quorumlab.sim_core.user_models.script.assembly import assembled, taken_names
+from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+
+TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
+SEARCH_PATHS = ("PATH", "PYTHONPATH")
+HEADING = '''"""Repeat one run without quorumlab. The last line that it prints has the run's numbers, as JSON.
+
+Run it with the model's Python, in the folder where the experiment was started.
+"""'''
+
+
+def script_of(
+    settings: ExternalSettings,
+    replicate: Replicate,
+    host: Host,
+    found: Found,
+    ask: Callable[[Request], Iterable[Response]],
+    *,
+    steps: int,
+    is_for_user: bool = False,
+) -> str:
+    """Return the script of a run that takes at most `steps`. The model is imported, but not run.
+
+    Unless it `is_for_user`, the model's process starts it.
+
+    Raises:
+        ModelFailed: the model cannot be imported, or an argument cannot be written down.
+    """
+    request = prepared_request(settings, replicate, host)
+    writer = MainFunction(settings, host, request, spelling(request, ask), found, steps)
+    variables = _variables(settings, is_inherited=not is_for_user)
+    return written(writer, [*variables, *_edits(settings, replicate, host)])
+
+
+def spelling(request: Request, ask: Callable[[Request], Iterable[Response]]) -> Values:
+    """Return the imports and arguments of a run as code, if its model is called from Python."""
+    if request["binding"]["kind"] in ("script", "command", "program"):
+        return {}
+    (spelled,) = ask(request | {"task": "spell", "taken": taken_names()})
+    return spelled["found"]
+
+
+def written(writer: MainFunction, first_lines: Sequence[str] = ()) -> str:
+    """Return the whole script around a main function."""
+    constants = [f"METRICS = {writer.found.metrics!r}"]
+    if notebook := writer.request.get("notebook"):
+        constants.append(f"NOTEBOOK = {_long_text(notebook)}")
+    hide = partial(_from_environment, writer.settings)
+    calls = (TEXT.sub(hide, line) for line in writer.lines())
+    return assembled(HEADING, constants, [*first_lines, *calls])
+
+
+def likely_mesa_seed(settings: ExternalSettings, replicate: Replicate, host: Host) -> int | None:
+    """Return the seed for a Mesa model without one, if the run has not recorded it."""
+    if "mesa" not in host.description["libraries"]:
+        return None
+    seed = model_seed(settings, replicate)
+    is_taken = binding_of(settings).seed_parameter and settings.seeding != "shared"
+    return derived_seed(seed, "mesa") if is_taken else seed
+
+
+def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
+    """Spell a text without the copied values in it, which a parameter's default may hold."""
+    job = settings.hydra.job
+    if (hidden := job.without_secrets(text[0])) == text[0]:
+        return hidden
+    names = (name for name in sorted(job.env_copy, key=len, reverse=True) if f"${name}" in hidden)
+    return hidden + "".join(f".replace({f'${name}'!r}, os.environ[{name!r}])" for name in names)
+
+
+def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
+    """Yield what gives a script the run's environment. Inherited search paths lead into a copy."""
+    job = settings.hydra.job
+    if job.env_copy and not is_inherited:
+        yield f"expect_variables({', '.join(map(repr, job.env_copy))})"
+    fixed = {k: v for k, v in job.fixed().items() if not (is_inherited and k in SEARCH_PATHS)}
+    yield f"restart_with({fixed!r}, {', '.join(f'{k}={v!r}' for k, v in DEFAULTS.items())})"
+
+
+def _edits(settings: ExternalSettings, replicate: Replicate, host: Host) -> Lines:
+    """Yield the edits of a run's files, the last line first, so that line numbers stay true."""
+    files, version = host.edited_files(settings, binding_of(settings).kind), host.checkout.version
+    edited = edited_files(settings, replicate, host)
+    changed = {
+        name: new
+        for name, new in edited.items()
+        if name != files.notebook and new != files.originals[name]
+    }
+    if changed:
+        yield f"top = work_in_a_copy({os.path.relpath(version.root, version.start)!r})"
+    for name, content in changed.items():
+        old, new = (
+            files.originals[name].splitlines(keepends=True),
+            content.splitlines(keepends=True),
+        )
+        path = os.path.relpath(version.root / name, version.start)
+        for tag, *ends in reversed(difflib.SequenceMatcher(None, old, new).get_opcodes()):
+            if tag != "equal":
+                parts = (b"".join(old[ends[0] : ends[1]]), b"".join(new[ends[2] : ends[3]]))
+                was, now = (part.decode(errors="surrogateescape") for part in parts)
+                yield f"edit(top, {path!r}, line={ends[0] + 1}, old={was!r}, new={now!r})"
+
+
+def _long_text(text: str) -> str:
+    r"""Return a literal that keeps the lines of a text.
+
+    >>> _long_text('print("a\\n")\n') == "'''\\\nprint(\"a\\\\n\")\n'''"
+    True
+    """
+    lines = (
+        repr(f"'\"{line}")[4:-1] for line in text.split("\n")
+    )  # with both quotes, repr escapes '
+    return "'''\\\n" + "\n".join(lines) + "'''"

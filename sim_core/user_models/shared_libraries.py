@@ -1,0 +1,102 @@
+"""The engine's end of the process that imports a model's libraries for all processes of the model.
+
+The module of the same name in `worker` explains the mechanism. The driver starts that process when it
+first loads the model, and gives its workers a `LibraryServer`, which is only an address. Whenever a fork
+cannot be had, a new interpreter takes its place.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+import weakref
+from collections.abc import Callable, Hashable, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import IO
+
+from quorumlab.sim_core.machine.forked import ForkedProcess
+from quorumlab.sim_core.user_models.model_process.fork_server import short_address
+from quorumlab.sim_core.user_models.model_process.libraries import COPY
+
+SOCKET = "libraries"
+"""Its name among quorumlab's own files in the driver's copy, which only this user can enter."""
+
+
+@dataclass(frozen=True)
+class LibraryServer:
+    """Where forks with the libraries of one version of a model can be had."""
+
+    address: Path
+    environment: Mapping[str, str] = field(repr=False)
+    """What the server was started with."""
+    import_seconds: float
+    """What a new interpreter would need for the libraries."""
+
+    def fork(self, top: Path, environment: Mapping[str, str], printed: int) -> ForkedModel:
+        """Return a fork that moves to the copy at `top`. It prints to the file `printed`.
+
+        Raises:
+            OSError: the server has ended.
+        """
+        names = (environment.keys() | self.environment.keys()) - {COPY}  # the fork moves that one
+        changed = {
+            name: environment.get(name)
+            for name in names
+            if environment.get(name) != self.environment.get(name)
+        }
+        order = {"top": str(top), "changed": changed, "nice": os.nice(0)}
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as server:
+            with short_address(str(self.address)) as short:
+                server.connect(short)
+            return ForkedModel(server, order, printed)
+
+
+class LibraryProcess:
+    """Keeps the server's process. It ends with this object, and takes its forks along."""
+
+    def __init__(self, close: Callable[[], None]) -> None:
+        weakref.finalize(self, close)
+
+
+ACCEPTED: dict[Hashable, LibraryServer] = {}
+"""In a worker: what the driver has offered, by the model and its version."""
+
+
+class Offer:
+    """Lets a worker start the model's processes as forks of the driver's libraries, when it is called.
+
+    The libraries' process lives as long as the driver holds the offer, even if its host is closed.
+    """
+
+    def __init__(
+        self, model: Hashable, server: LibraryServer, process: LibraryProcess | None
+    ) -> None:
+        self._offered, self._process = {model: server}, process
+
+    def __getstate__(self) -> dict[str, object]:
+        return {"_offered": self._offered}
+
+    def __call__(self) -> None:
+        """Accept the offer."""
+        ACCEPTED.update(self._offered)
+
+
+class ForkedModel(ForkedProcess):
+    """A fork with pipes for requests and responses, like those of `subprocess.Popen`."""
+
+    def __init__(self, server: socket.socket, order: object, printed: int) -> None:
+        with ExitStack() as theirs, ExitStack() as on_failure:
+            requests, self.stdin = _pipe()
+            self.stdout, responses = _pipe()
+            for ours, other in ((self.stdin, requests), (self.stdout, responses)):
+                on_failure.enter_context(ours)
+                theirs.enter_context(other)
+            super().__init__(server, order, [requests.fileno(), responses.fileno(), printed])
+            on_failure.pop_all()
+
+
+def _pipe() -> tuple[IO[bytes], IO[bytes]]:
+    reading, writing = os.pipe()
+    return os.fdopen(reading, "rb"), os.fdopen(writing, "wb")

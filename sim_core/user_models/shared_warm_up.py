@@ -1,0 +1,105 @@
+"""What one run of a user's model does so that others can start from its warm-up, and what it says if not."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.intervention import STEP
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
+from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
+from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import (
+    NOT_SHARED,
+    OWN_WARM_UP,
+)
+from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.versions.manifest import Opened
+from quorumlab.sim_core.versions.mentions import is_system
+
+CACHES = {".cache", ".config", "__pycache__"}
+WRITES_OUTSIDE = Doubt(
+    NOT_SHARED,
+    f"{OWN_WARM_UP} it writes {{subjects}}, which a checkpoint does not hold",
+    advice="Write it into the project, by a relative path.",
+)
+APPENDS_OUTSIDE = Doubt(
+    "warm-up-appends",
+    "The warm-up appends to {subjects}. Runs that start from it do not append those lines again",
+    advice="If each run needs them, use a relative path within the project, or set checkpoints=false.",
+)
+CANNOT_RESUME = Doubt(NOT_SHARED, f"{OWN_WARM_UP} the saved one cannot be used: {{subjects}}.")
+
+
+class SharedWarmUp:
+    """The warm-up of one run. The host remembers what cannot be shared, so that later runs do not try."""
+
+    def __init__(self, settings: ExternalSettings, host: Host) -> None:
+        self._host, self._appends = host, list[Doubt]()
+        step, self._function = settings.intervention.get(STEP), settings.intervention.get(APPLY)
+        is_reached = isinstance(step, int) and 0 < step <= settings.simulation.steps
+        self.end = step if isinstance(step, int) and is_reached else None
+        """The step of the run's intervention, if steps come before it."""
+        self._key = content_hash([settings.parameters, step]) if settings.intervention else ""
+
+    @property
+    def obstacle(self) -> Doubt | None:
+        """Why this warm-up is not shared, if an earlier run has found that out."""
+        return self._host.unshared_warm_ups.get(self._key)
+
+    def give_up(self, reason: Doubt) -> None:
+        """Let no later run of this host save this warm-up, or start from it."""
+        if self._key:
+            self._host.unshared_warm_ups.setdefault(self._key, reason)
+
+    def has_failed(self, why: str) -> None:
+        """Give up, because a model did not resume from the checkpoint."""
+        self.give_up(replace(CANNOT_RESUME, subjects=(why,)))
+
+    def files_after(self, step: int) -> list[str]:
+        """Return the policy's file by its name in the project, if a step is within the warm-up."""
+        parts = parts_of(self._function) if isinstance(self._function, str) else None
+        if parts is None or self.end is None or step > self.end:
+            return []
+        version = self._host.checkout.version
+        return [os.path.relpath(version.start / parts[0], version.root)]
+
+    def may_branch(self, opened: Opened, step: int) -> bool:
+        """Return whether other runs can start from a checkpoint, given the files that were opened so far.
+
+        A checkpoint holds the run's private copy of the project, but no file outside it. Another run would
+        find such a file as this one has left it at its end, or as its own constructor has emptied it.
+        """
+        if self.end is None or step > self.end:
+            return False
+        outside = {path: mode for path, mode in opened.written.items() if self._is_outside(path)}
+        needed = tuple(path for path, mode in outside.items() if mode != "a" or path in opened.read)
+        if step == self.end and needed:
+            self.give_up(replace(WRITES_OUTSIDE, subjects=tuple(map(_name_of, needed))))
+        elif step == self.end and outside:
+            self._appends = [replace(APPENDS_OUTSIDE, subjects=tuple(map(_name_of, outside)))]
+        return not needed
+
+    def _is_outside(self, text: str) -> bool:
+        path = Path(text)
+        is_of_the_model = (
+            is_own_file(text) and not is_system(path) and CACHES.isdisjoint(path.parts)
+        )
+        return is_of_the_model and path.exists() and not self._host.checkout.is_private(path)
+
+    def warnings(self, of_the_model: Iterable[Any]) -> list[Doubt]:
+        """Return what a run must say about its warm-up, after learning from the warnings of its process."""
+        for warning in map(from_stored, of_the_model):
+            if isinstance(warning, Doubt) and warning.code == NOT_SHARED:
+                self.give_up(warning)
+        return [*self._appends, *filter(None, [self.obstacle])]
+
+
+def _name_of(path: str) -> str:
+    return Path(path).name

@@ -1,0 +1,37 @@
+"""A model's process that has imported its libraries, and waits for the model's next version."""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.user_models.process import ModelProcess
+from quorumlab.sim_core.versions.checkout import Checkout
+
+
+class Spare:
+    """The engine's end of `head_start`. If anything is amiss, a new process takes its place."""
+
+    def __init__(self, checkout: Checkout, process: ModelProcess, conditions: object) -> None:
+        """`conditions` are all that the process was started with."""
+        self.checkout, self._process, self._conditions = checkout, process, conditions
+        self.import_seconds = 0.0
+        process.send({})
+
+    def await_pause(self) -> None:
+        """Wait until the process leaves its copy alone."""
+        self._advance(is_sent=True)
+
+    def resume(self, conditions: object) -> ModelProcess | None:
+        """Return the process, if a new one would have come to the same state."""
+        if conditions == self._conditions and self._process.is_usable():
+            self._advance()
+        else:
+            self._process.close()
+        return self._process if self._process.is_usable() else None
+
+    def close(self) -> None:
+        """End the process and remove the copy."""
+        self._process.close()
+        self.checkout.close()
+
+    def _advance(self, *, is_sent: bool = False) -> None:
+        if (response := self._process.await_pause(is_sent=is_sent)) is not None:
+            self.import_seconds += response.get("isolation_seconds", 0.0)

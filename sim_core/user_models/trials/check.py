@@ -1,0 +1,262 @@
+"""Check one run of a model independently: by a plain script, and by the model's own way to run."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Generator, Iterable
+from contextlib import closing
+from dataclasses import replace
+from typing import Any
+
+from quorumlab.sim_core.compat.plain_warnings import as_doubt
+from quorumlab.sim_core.errors import ModelFailed, RunTimeout
+from quorumlab.sim_core.model_interface.details import Details
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Binding
+from quorumlab.sim_core.user_models.binding_words import own_way_advice
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.request import binding_of, prepared_request
+from quorumlab.sim_core.user_models.script.main_function import Found
+from quorumlab.sim_core.user_models.script.parts.reading import mean_of
+from quorumlab.sim_core.user_models.script.writer import script_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.steps import one_by_one
+
+Differences = dict[str, tuple[Any, Any]]
+Ask = Callable[[Request], Generator[Response]]
+REPEATED_SECONDS = 5.0
+"""Of a longer run, only the steps of this time are repeated."""
+WHOLE_SECONDS = 60.0
+"""A run of up to this time is repeated as a whole, if those steps lack one of its metrics."""
+UNCHECKED = Doubt(
+    "seed-unchecked",
+    "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
+    advice="To repeat a whole run: quorumlab replay RUN",
+)
+OF_FOLLOWERS = (
+    " One of them started from a saved warm-up, which may lack some state. To rule that out, set"
+    " checkpoints=false and fresh=true."
+)
+OWN_WAY_TIMES, OWN_WAY_SECONDS = 20, 0.5
+"""A model's own way may take this many times as long as its run, and at least this long."""
+STEP = "the step"
+"""Key of a step's number among its metrics."""
+SHOWN = 3
+LAST_ERROR = re.compile(r"\b\w+Error: .*?(?= \w+Error: |$)")
+
+
+class Check:
+    """The first steps and the results of one run, and their comparison."""
+
+    def __init__(
+        self,
+        settings: ExternalSettings,
+        replicate: Replicate,
+        host: Host,
+        earlier: list[Values],
+        *,
+        is_follower: bool = False,
+    ) -> None:
+        """A resumed run passes its first steps from before its checkpoint.
+
+        If it `is_follower`, it starts from another run's warm-up, which the script simulates too.
+        """
+        self._is_follower, self._change_step = is_follower, settings.intervention.get("step")
+        self._settings, self._replicate, self._host = settings, replicate, host
+        self._binding = binding_of(settings)
+        self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
+        self._began, self._is_whole = time.monotonic(), not earlier
+        self._is_resumed = bool(earlier)
+
+    def note(self, response: Response) -> None:
+        """Remember a response of the run itself."""
+        if "metrics" not in response or "done" in response or not self._is_whole:
+            return
+        self.steps += ({STEP: each["step"], **each["metrics"]} for each in one_by_one([response]))
+        self._is_whole = time.monotonic() < self._began + REPEATED_SECONDS
+
+    def verdict(self, done: Response, ask: Ask, *, may_run_more: bool) -> Details:
+        """Return the run's details about the check, given its last response."""
+        seconds = time.monotonic() - self._began
+        # The model's own way to run would not make the intervention.
+        has_time = self._is_whole and may_run_more and self._change_step is None
+        if seconds <= WHOLE_SECONDS and not self._is_resumed:
+            self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
+        details = self._by_script(done, ask) | {"seed_advice": seed_advice(self._binding)}
+        if self._binding.kind == "command" and self._binding.seed_parameter is None:
+            details["gets_no_seed"] = True
+        if self._binding.own_way and has_time and details.get("reproducible") is not False:
+            limit = min(max(OWN_WAY_SECONDS, OWN_WAY_TIMES * seconds), REPEATED_SECONDS)
+            warning = self._by_own_way(done, ask, limit)
+            details["own_way"] = "doubted" if warning else "agrees"
+            details["warnings"] = [
+                *details.get("warnings", ()),
+                *([warning.to_json()] if warning else ()),
+            ]
+        return details
+
+    def _by_script(self, done: Response, ask: Ask) -> Details:
+        try:
+            differences, compared = self._compare(done, self._repeat(done, ask))
+        except (ModelFailed, RunTimeout) as error:
+            first, _, rest = error.problem.partition("\n")
+            reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
+            text = "The seed could not be checked, because a repeat failed: {subjects}"
+            return {"warnings": [Doubt("seed-unchecked", text, (reason,)).to_json()]}
+        left_out = sorted(_defined(done["metrics"]) - compared)
+        if not differences and (left_out or not compared):
+            names = tuple(left_out[:SHOWN]) or ("any metric",)
+            return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
+        if not differences:
+            return {"reproducible": True}
+        doubt = Doubt(
+            "not-reproducible",
+            f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
+            tuple(differences)[:SHOWN],
+            f"{seed_advice(self._binding)}{OF_FOLLOWERS * self._is_follower} To repeat one by hand: quorumlab replay RUN --script",
+        )
+        return {"reproducible": False, "warnings": [doubt.to_json()]}
+
+    def _repeat(self, done: Response, ask: Ask) -> list[Response]:
+        """Return the steps and the results of the script."""
+        settings, host = self._settings, self._host
+        request = prepared_request(settings, self._replicate, host)
+        request |= {"isolation": "fork", "edits": {}}  # the script makes its own
+        if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
+            (last,) = ask(request)  # its script would only start the same line, at twice the cost
+            return [last | {"means": _means(last)}]
+        steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
+        found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
+        script = script_of(settings, self._replicate, host, found, ask, steps=steps)
+        with closing(ask(request | {"task": "script", "script": script})) as responses:
+            return list(responses)
+
+    def _compare(self, done: Response, responses: list[Response]) -> tuple[Differences, set[str]]:
+        """Return the differences at the end, or else in the first step with any; and what was compared."""
+        *steps, last = responses
+        found, compared = Differences(), set[str]()
+        if self._is_whole:
+            found = _differing(done["metrics"], last["metrics"], done["metrics"])
+            means = _means(done)
+            compared = _defined(done["metrics"], means)
+            found = found or {
+                f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
+            }
+            if "length" in done and done["length"] != last["length"]:
+                found["the number of steps"] = done["length"], last["length"]
+        if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
+            return found, compared  # the run has said that its steps are not those of Mesa's table
+        own = {each[STEP]: each for each in self.steps}
+        for response in steps:
+            number, theirs = response["step"], response["metrics"]
+            if self._binding.read_again and number - 1 == self._change_step:
+                continue  # that row of Mesa's table is from between the change and its step
+            ours, before = own.get(number, {}), own.get(number - 1, {})
+            differing = _differing(ours, theirs, ours.keys() & done["metrics"].keys())
+            if self._binding.read_again:  # the script shows Mesa's table, which is a step behind
+                differing = _differing(before, theirs, differing.keys() & before.keys())
+            found = found or {f"{name} in step {number}": pair for name, pair in differing.items()}
+            compared |= (
+                _defined(before if self._binding.read_again else ours) & done["metrics"].keys()
+            )
+        return found, compared
+
+    def _by_own_way(self, done: Response, ask: Ask, seconds: float) -> Doubt | None:
+        """Return a warning, unless the class's own method gives the run's numbers."""
+        settings, host, method = self._settings, self._host, self._binding.own_way
+        steps, choice = settings.simulation.steps, own_way_advice(settings.program, str(method))
+        is_declared = "steps" not in self._binding.guessed
+        signature = host.description["signatures"][str(method)]["of_method"]
+        arguments = dict.fromkeys(_step_counts(signature, is_declared=is_declared), steps)
+        call = f"{method}({', '.join(f'{name}={steps}' for name in arguments)})"
+        way = {"method": method, "arguments": arguments, "seconds": seconds}
+        way["stop_after"] = (
+            steps if is_declared and self._binding.stop_when == "not running" else None
+        )
+        request = prepared_request(settings, self._replicate, host)
+        try:
+            (response,) = ask(request | {"task": "own_way", "own_way": way})
+        except (ModelFailed, RunTimeout) as error:
+            reason = str(error).partition("\n")[0]
+            text = f"The model's own {call} is not used, and a try failed: {reason}"
+            return Doubt("own-way-failed", text, (str(method),), choice)
+        if not response["readings"]:
+            text = f"The model's own {call} is not used, and takes too long to try"
+            return Doubt("own-way-too-long", text, (str(method),), choice)
+        ours = done["metrics"]
+        readings = [each for each in response["readings"] if each.keys() & ours.keys()]
+        if not readings:
+            text = f"The model's own {call} is not used, and a try gave none of the run's metrics"
+            return Doubt("own-way-failed", text, (str(method),), choice)
+        differences = min(
+            (_differing(each, ours, each.keys() & ours.keys()) for each in readings),
+            key=len,
+        )
+        if not differences:
+            return None
+        return Doubt(
+            "own-way-differs",
+            f"The model's own {call} gives {_in_words(differences, 'where the run has')}. The results "
+            f"are those of {done['length']:,} x step()",
+            (str(method),),
+            choice,
+        )
+
+
+def _defined(*readings: Values) -> set[str]:
+    return {k for each in readings for k, v in each.items() if v is not None and v == v}
+
+
+def _means(done: Response) -> Values:
+    return {name: mean_of(values) for name, values in done["series"].items() if len(values) > 1}
+
+
+def seed_advice(binding: Binding) -> str:
+    """Return what to do if the seed does not decide a model's results."""
+    if binding.seed_parameter or binding.kind == "program":
+        return "Look for a generator that does not get the seed, the clock, or a loop over a set of objects."
+    if binding.kind == "command":
+        return (
+            "Pass {seed} in the command, or write {{seed}} in a file that templates=[FILE] names."
+        )
+    if binding.kind == "script":
+        return "Where the script makes its generator or sets a seed, use a constant SEED, or {{seed}} and templates=[FILE]."
+    return "Name the parameter that takes its seed with seed_parameter=NAME, or give it one."
+
+
+def _step_counts(signature: Values, *, is_declared: bool) -> list[str]:
+    """Return the one parameter of a method such as `run(days)` that takes the number of steps."""
+    defaults = signature["parameters"] if is_declared else {}
+    counts = [name for name, value in defaults.items() if type(value) is int and value > 1]
+    names = signature["needed"] or [name for name in counts if not LIKE_A_SEED.fullmatch(name)]
+    return names if len(names) == 1 else []
+
+
+def _differing(one: Values, other: Values, names: Iterable[str]) -> Differences:
+    def plain(values: Values, name: str) -> Any:
+        value = values.get(name, "missing")
+        return "undefined" if value is None or value != value else value
+
+    pairs = {name: (plain(one, name), plain(other, name)) for name in one if name in names}
+    return {name: (first, second) for name, (first, second) in pairs.items() if first != second}
+
+
+def _in_words(differences: Differences, between: str) -> str:
+    """Name the first differences, with as many digits as show them.
+
+    >>> _in_words({"wait": (0.5, 51.53), "busy": (0.1234561, 0.1234569)}, "and")
+    'wait (0.5 and 51.53), busy (0.1234561 and 0.1234569)'
+    """
+    parts = []
+    for name, pair in list(differences.items())[:SHOWN]:
+        short = [f"{value:.4g}" if isinstance(value, float) else str(value) for value in pair]
+        parts.append(
+            f"{name} ({f' {between} '.join(short if short[0] != short[1] else map(str, pair))})"
+        )
+    more = len(differences) - SHOWN
+    return listed(parts) + (f" and {more} more" if more > 0 else "")

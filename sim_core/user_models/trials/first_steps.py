@@ -1,0 +1,116 @@
+"""Try a model once for each version, and remember what that has shown."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from pydantic import TypeAdapter, ValidationError
+
+from quorumlab.sim_core.config.factors import Distribution, Factor, flat_factors, values_at
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.user_models.binding import Binding, Trial
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
+from quorumlab.sim_core.user_models.model_process.messages import Response, Task
+from quorumlab.sim_core.user_models.parameters import missing
+from quorumlab.sim_core.user_models.request import binding_of, prepared_request
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+
+FACTOR: TypeAdapter[Factor] = TypeAdapter(Factor)
+MAX_TRIALS = 3
+"""Points of one experiment that are tried, if the first fail or show nothing."""
+QUIET_SECONDS = 3.0
+
+
+def first_steps(
+    task: Task,
+    settings: ExternalSettings,
+    host: Host,
+    poll: Callable[[], None],
+    max_mb: float | None = None,
+) -> Response:
+    """Return what a few steps show. They change no file outside the private copy."""
+    request = prepared_request(settings, Replicate(1, 0), host)
+    (response,) = host.ask(request | {"task": task, "is_protected": True}, poll, max_mb)
+    return response
+
+
+def trial_of(
+    settings: ExternalSettings, host: Host, draft: Binding, experiment: Mapping[str, Any]
+) -> Trial:
+    """Return the clear trial of a model's version, or else try these settings with a first binding."""
+    from quorumlab.sim_core.user_models.reuse import stored_trials  # workers need no database
+
+    version, program = host.checkout.version, name_of(settings.program)
+
+    def earlier() -> dict[str, Trial]:
+        stored = map(Trial.model_validate, stored_trials(version, program))
+        current = (t for t in stored if not (t.is_outdated or t.has_missed_dictionaries))
+        usable = (trial for trial in current if trial.is_clear)
+        return {f"stored {n}": trial for n, trial in enumerate(usable)}
+
+    tried = current_planning_cache().once(f"trials {version.code} {program}", earlier)
+    if clear := next((trial for trial in tried.values() if trial.is_clear), None):
+        return clear
+    settings = settings.model_copy(
+        update={"binding": draft, "parameters": _with_factors(settings.parameters, experiment)}
+    )
+    if missing(host.call(settings), draft, host.signature(settings)):
+        return Trial(failure="it needs parameters")
+    key = content_hash([settings.parameters, settings.classes])
+    if key not in tried and len(tried) < MAX_TRIALS:
+        tried[key] = _try_out(settings, host, experiment)
+    return tried.get(key) or next(reversed(tried.values()))
+
+
+def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
+    """Return parameters with a value for each factor that will vary: the first, or a typical one."""
+    first = {}
+    for section in ("design", "optimise", "uncertainty", "calibrate"):
+        given = (experiment.get(section) or {}).get("factors")
+        factors = flat_factors(given) if given and isinstance(given, dict) else {}
+        for key, values in factors.items():
+            with suppress(ValidationError):  # the configuration names it
+                factor = FACTOR.validate_python(values)
+                is_drawn = section in ("uncertainty", "calibrate") or isinstance(
+                    factor, Distribution
+                )
+                own = [values["low"]] if isinstance(values, dict) and not is_drawn else None
+                if str(key).startswith("parameters."):
+                    unit = 0.5 if is_drawn else 0.0
+                    first[key.removeprefix("parameters.")] = (own or values_at(factor, [unit]))[0]
+    return with_values(parameters, first)
+
+
+def _try_out(settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]) -> Trial:
+    began, has_told, limits = time.monotonic(), False, experiment.get("limits") or {}
+
+    def poll() -> None:
+        nonlocal has_told
+        seconds = time.monotonic() - began
+        if seconds > (limits.get("max_seconds") or float("inf")):
+            raise ModelFailed("it took longer than limits.max_seconds")
+        if not has_told and (is_program or seconds > QUIET_SECONDS):
+            has_told = True
+            print(f"quorumlab: {what}", file=sys.stderr)
+
+    is_program = binding_of(settings).kind == "program"
+    what = f"trying {name_of(settings.program)} for a few steps, to see when it ends and collects"
+    if is_program:
+        what = "starting the command once, to see whether it answers requests; run_as=command skips that"
+    poll()
+    try:
+        response = first_steps("trial", settings, host, poll, limits.get("memory_mb"))
+    except ModelFailed as error:  # if the runs fail too, they say so
+        return Trial(failure=host.explained(error).partition("\n")[0])
+    finally:
+        if is_program:  # which may still be running
+            host.end_process()
+    return Trial.model_validate(response["trial"])

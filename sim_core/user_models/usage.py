@@ -1,0 +1,69 @@
+"""Turn what a model's process has noticed into the record of what a run used."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
+from pathlib import Path
+from weakref import WeakKeyDictionary
+
+from quorumlab.sim_core.user_models.model_process.startup import _quorumlab_use as kinds
+from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.use import Contents, Record, Use
+
+Events = tuple[str, ...]
+"""Each has a kind of `_quorumlab_use`, a colon and a name."""
+
+
+class Usage:
+    """Makes the records of the runs in one copy of a project. Most of them are alike."""
+
+    def __init__(self, checkout: Checkout) -> None:
+        self.contents = Contents(checkout.version)
+        self._top, self._project = str(checkout.top), checkout.project
+        self._record = lru_cache(maxsize=16)(self._new_record)
+
+    def record(self, events: Sequence[str] | None, read: frozenset[str], earlier: Use) -> Record:
+        """Return a run's record, given its events, the files known to be read, and its earlier use."""
+        return self._record(None if events is None else tuple(events), read, earlier)
+
+    def _new_record(self, events: Events | None, read: frozenset[str], earlier: Use) -> Record:
+        found: dict[str, set[str]] = {kind: set() for kind in kinds.USES}
+        for kind, _, name in (event.partition(":") for event in events or ()):
+            found[kind].add(name)
+        is_python_unseen = found[kinds.CALLS_PYTHON] and not found[kinds.STARTED]
+        has_reader = "pyarrow" in self.contents.version.modules  # pandas loads it without using it
+        if events is None or found[kinds.UNSEEN] or is_python_unseen or has_reader:
+            return self.contents.record(None)
+        use = Use(
+            paths=frozenset(self._inside(found[kinds.PATH])) | read,
+            trees=frozenset(self._inside(found[kinds.TREE], or_around=True)),
+            modules=frozenset(found[kinds.MODULE]),
+            import_folders=frozenset(self._inside(found[kinds.IMPORTS_FROM])),
+        )
+        return self.contents.record(use | earlier)
+
+    def _inside(self, paths: Iterable[str], *, or_around: bool = False) -> Iterator[str]:
+        """Yield the names in the project of paths in it or in its copy, also of where they lead."""
+        for text in {each for path in paths if "\0" not in path for each in _both(path)}:
+            path = Path(text.removeprefix(self._top) or "/")
+            if path.is_relative_to(self._project):
+                yield str(path.relative_to(self._project))
+            elif or_around and self._project.is_relative_to(path):
+                yield "."
+
+
+_usages: WeakKeyDictionary[Checkout, Usage] = WeakKeyDictionary()
+
+
+def usage_of(checkout: Checkout) -> Usage:
+    """Return the maker of records for the version that a copy serves."""
+    usage = _usages.get(checkout)
+    if usage is None or usage.contents.version is not checkout.version:
+        usage = _usages[checkout] = Usage(checkout)
+    return usage
+
+
+def _both(path: str) -> tuple[str, str]:
+    return path, os.path.realpath(path)

@@ -1,0 +1,172 @@
+"""The length of a run, the moment of reading, randomness and the arguments of step()."""
+
+import sqlite3
+import textwrap
+from contextlib import closing
+from importlib.metadata import version
+from pathlib import Path
+
+import pytest
+from packaging.version import Version
+
+from quorumlab.sim_core.user_models.trials import first_steps as trials
+from tests.support.commands.inline import call
+from tests.support.commands.projects import attempt, ran, shared_project
+from tests.support.own_models.misleading_models import UNCHECKED
+from tests.support.own_models.without_ledger import Project
+
+PLAIN = """
+class Year:
+    def __init__(self, days=365):
+        self.day, self.days, self.running, self.full = 0, days, True, False
+    def step(self):
+        import rules
+        self.day += 1
+        rules.apply(self)
+        return {"day": self.day}
+
+class Tank:
+    def __init__(self, flow=10):
+        self.flow, self.wait = flow, 0
+    def step(self, hours):
+        self.wait += self.flow * hours
+        return {"litres": self.wait}
+
+tank = Tank()
+
+def price(firms=2):
+    return {"price": 10 + 12 / firms}
+"""
+MESA = """
+import mesa
+
+class Plant(mesa.Model):
+    def __init__(self, opens=1, seed=None):
+        super().__init__(seed=seed)
+        self.year, self.output, self.opens, self.running = 2020, 0, opens, True
+        self.datacollector = mesa.DataCollector({"year": "year", "output": "output"})
+    def step(self):
+        self.output += self.steps >= self.opens
+        self.datacollector.collect(self)
+        self.year += 1
+
+class Late(Plant):
+    pass
+
+class Split(Plant):
+    def __init__(self, seed=None):
+        super().__init__(seed=seed)
+        self.datacollector = mesa.DataCollector({"output": "output"})
+        self.calendar = mesa.DataCollector({"year": "year"})
+        self.opening = mesa.DataCollector({"step": "steps", "twice": lambda m: 2 * m.output})
+    def step(self, hours):
+        self.opening.collect(self)
+        self.output += hours
+        self.datacollector.collect(self)
+        self.calendar.collect(self)
+        self.year += 1
+"""
+RULES = "def apply(world):\n    world.running = world.day < world.days\n"
+ONE, TABLES = "experiment.replicates=1", "output.tables=true"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, {"m.py": PLAIN, "rules.py": RULES, "plant.py": MESA}):
+        yield
+
+
+def said(*arguments):
+    done = call(*arguments, columns=2000)
+    assert done.code == 0, done
+    return done.out + done.err
+
+
+def methods(name):
+    return Path("workspace/experiments", name, "paper/methods.md").read_text()
+
+
+def test_only_the_default_length_gets_a_warning_also_if_runs_are_shared():
+    year = "-m", "--model", "m.py:Year", "parameters.days=100,365", TABLES, ONE, UNCHECKED
+    chosen, cut = ran(*year, "simulation.steps=100"), ran(*year, name="year")
+    assert (chosen.keys, chosen.warnings) == (cut.keys, [])
+    (warning,) = cut.warnings
+    assert "1 of 2 runs were cut off at step 100" in warning
+    for command in ("compare", "resume"):
+        assert warning in said(command, "year"), command
+    assert "cut off at step 100" in methods("year")
+    assert ran(*year, "simulation.steps=100", name="year").warnings == []
+    whole = ran(*year, "simulation.steps=1000", name="year")
+    assert (whole.values("day"), whole.warnings) == ([100, 365], [])
+
+
+@pytest.mark.parametrize(("stop_when", "n"), [("full", 1), ("not running", 1), ("never", 0)])
+def test_stop_when_says_whether_there_is_an_end(stop_when, n):
+    found = ran("--model", "m.py:Year", f"stop_when={stop_when}", ONE, UNCHECKED)
+    assert sum("cut off" in each for each in found.warnings) == n
+
+
+def test_clock_after_collect_is_not_read_again_whatever_a_release_has_stored(monkeypatch):
+    plant, try_out = ("--model", "plant.py:Plant", ONE), trials._try_out
+    released = {"collects": {"datacollector": "first"}, "can_end": None}
+    with monkeypatch.context() as patch:
+        patch.setattr(trials, "_try_out", lambda *a: try_out(*a).model_copy(update=released))
+        assert ran(*plant, UNCHECKED, TABLES, name="old").values("year") == [2120]
+    found = ran(*plant)
+    assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [100], [])
+    assert "year is 2,119 in all 2 runs" in said("resume", "old", "experiment.replicates=2")
+
+
+def test_change_that_the_trial_has_missed_gets_a_warning():
+    late = "--model", "plant.py:Late", "parameters.opens=30", ONE, UNCHECKED
+    (warning,) = ran(*late).warnings
+    assert "collect.again=false" in warning
+    found = ran(*late, "collect.again=false")
+    assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [71], [])
+
+
+@pytest.mark.skipif(
+    Version(version("mesa")) >= Version("3.5"), reason="Mesa passes no arguments to step()"
+)
+def test_only_a_collector_that_precedes_all_changes_is_read_again():
+    found = ran("--model", "plant.py:Split", "parameters.hours=3", "simulation.steps=4", ONE)
+    last = [found.values(name) for name in ("year", "output", "twice")]
+    assert (last, found.warnings) == ([[2023], [12], [24]], [])
+
+
+def test_identical_replicates_are_exact_only_if_declared():
+    sweep = "-m", "--model", "m.py:price", "parameters.firms=2,3,4", "metrics.price=lower", TABLES
+    found = ran(*sweep, name="price")
+    (warning,) = found.warnings
+    assert "comparison.deterministic=true" in warning
+    assert found.said.count("no randomness") == 1
+    assert "(13.0), followed by firms-3 and firms-2" in found.said
+    assert "price falls with firms (16 to 13)" in found.said
+    assert "uses no random" not in methods("price")
+
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        guess = "json_set(details, '$.uses_no_randomness', json('true'))"  # as releases stored it
+        ledger.execute(f"UPDATE summary SET details = {guess}")
+    assert warning in said("compare", "price")
+
+    declared = ran(*sweep, "comparison.deterministic=true", name="price").said
+    for text in (said("compare", "price", "--deterministic"), declared):
+        assert ("is the best in this metric" in text, "identical" in text) == (True, False)
+    assert "uses no random numbers" in methods("price")
+
+
+def test_argument_of_step_is_asked_for_and_passed():
+    tank = "--model", "m.py:Tank", "simulation.steps=4", ONE
+    refused = attempt(*tank)
+    assert (refused.code, "parameters.hours=..." in refused.err) == (2, True)
+    found = ran("-m", *tank, "parameters.hours=0.5,2", "parameters.flow=5")
+    assert (found.values("litres"), found.warnings) == ([10, 40], [])
+
+
+@pytest.mark.parametrize("name", ["Tank", "tank"])
+def test_wrapper_in_the_error_can_be_filled_in(name, tmp_path):
+    error = attempt("--model", f"m.py:{name}").err
+    wrapper = textwrap.dedent(error.partition("wrapper.py:run\n\n")[2])
+    wrapper = wrapper.replace("...", "for hours in (1, 2, 3): model.step(hours)")
+    project = Project(tmp_path, {"m.py": PLAIN, "wrapper.py": wrapper})
+    assert project.run("wrapper.py:run").metrics == {"wait": 60}

@@ -1,0 +1,163 @@
+"""Other versions of Mesa, imitated by small classes."""
+
+from types import SimpleNamespace
+
+import mesa
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorumlab.sim_core.user_models.model_process.calling.adapters import Steps
+from quorumlab.sim_core.user_models.model_process.calling.stepping import Driver
+from quorumlab.sim_core.user_models.model_process.protocol import Unusable
+from quorumlab.sim_core.user_models.model_process.reading.collectors import Collector
+from quorumlab.sim_core.user_models.model_process.reading.mesa_names import (
+    expect_model_in_its_module,
+)
+from quorumlab.sim_core.user_models.model_process.reading.report import Report
+from quorumlab.sim_core.user_models.model_process.reading.returned import metrics_of
+from quorumlab.sim_core.user_models.script.parts.agents import collected
+
+REQUEST = {
+    "collect": {"attributes": []},
+    "binding": {"stop_when": "never", "read_again": (), "guessed": ()},
+    "classes": {},
+}
+Scenario = type("Scenario", (SimpleNamespace,), {"__module__": "mesa.scenarios"})
+
+
+class Recorder:
+    def __init__(self, name="sales", **changes):
+        usual = {"enabled": True, "start_time": 0, "interval": 1, "end_time": None}
+        self.configs = {name: SimpleNamespace(**usual | changes)}
+        self.registry = {name: SimpleNamespace(name=name, data={"sold": 7})}
+        self.times = []
+
+    def get_all_dataframes(self):
+        return {"sales": pd.DataFrame({"time": self.times})}
+
+
+class Recording:
+    """As in Mesa 4, the end of `run_for` records also what is not due."""
+
+    def __init__(self, **changes):
+        self.time, self.recorder, self.step = 0, Recorder(**changes), self.advance
+
+    def advance(self):
+        self.time += 1
+
+    def run_for(self, duration):
+        self.time += duration
+        self.recorder.times.append(self.time)
+
+    __module__ = advance.__module__ = run_for.__module__ = "mesa.model"
+
+
+def subjects(report, code):
+    return [name for each in report.warnings if each["code"] == code for name in each["subjects"]]
+
+
+@pytest.mark.parametrize(
+    ("reporters", "missing", "expected"),
+    [
+        ({"agent_reporters": {"w": "w"}}, "_agent_records", ["log"]),
+        ({"agenttype_reporters": {mesa.Agent: {"w": "w"}}}, "_agenttype_records", ["log"]),
+        ({"agent_reporters": {"w": "w"}}, "_agenttype_records", []),  # as in Mesa 2
+    ],
+)
+def test_missing_records_cost_a_warning_if_they_have_reporters(
+    reporters, missing, expected, recwarn
+):
+    model = SimpleNamespace(log=mesa.DataCollector(**reporters))
+    delattr(model.log, missing)
+    driver, of_call = Driver(model, REQUEST), Report()
+    list(driver.tables())
+    metrics_of(None, model, [], [], of_call)
+    assert subjects(driver.report, "mesa-name-missing") == expected
+    assert subjects(of_call, "mesa-name-missing") == expected
+    collected(model)  # as an exported script does
+    assert sum(f"no `{missing}`" in str(each.message) for each in recwarn) == len(expected)
+
+
+@pytest.mark.parametrize(
+    ("reporter", "missing", "expected"),
+    [
+        ("steps", ["_user_step"], ["log"]),
+        ("steps", [], []),
+        ("steps", ["_user_step", "step"], []),  # as in Mesa 2
+        ("size", ["_user_step"], []),
+    ],
+)
+def test_hidden_step_costs_a_warning_if_the_count_is_reported(reporter, missing, expected):
+    model, report = mesa.Model(), Report()
+    model.size, log = 7, mesa.DataCollector({"x": reporter})
+    model.step()
+    for name in missing:
+        delattr(model, name)
+    Collector("log", log, model, report).final(may_read_again=True)
+    assert subjects(report, "mesa-name-missing") == expected
+
+
+def test_reading_again_adds_nothing_to_a_list_of_steps_with_any_name():
+    class Listing(mesa.DataCollector):
+        def collect(self, model):
+            self._moments.append(model.steps)
+            super().collect(model)
+
+    model, log = mesa.Model(), Listing({"x": "steps"})
+    log._moments = []
+    log.collect(model)
+    model.step()
+    assert Collector("log", log, model, Report()).collect_now().model_vars == {"x": [1]}
+    assert (log._moments, log.model_vars) == ([0], {"x": [0]})
+
+
+def test_array_without_names_of_columns_is_refused():
+    model = Recording()
+    model.recorder.registry["sales"].data = np.ones((2, 2))
+    with pytest.raises(Unusable, match=r"data set 'sales' has no `_attributes`.*--python"):
+        Driver(model, REQUEST).step()
+
+
+def test_mesa_whose_model_has_moved_is_refused():
+    moved = type("Model", (), {"__module__": "mesa.core"})
+    with pytest.raises(Unusable, match=r"Mesa 5\.0, `Model` is not in `mesa\.model`"):
+        expect_model_in_its_module(SimpleNamespace(Model=moved, __version__="5.0"))
+    expect_model_in_its_module(mesa)
+    expect_model_in_its_module(SimpleNamespace(Model=moved))  # a user's own mesa.py
+
+
+def model_with(default):
+    class Model:
+        def __init__(self, scenario=default):
+            self.scenario = scenario
+
+    return Model
+
+
+def test_scenario_without_its_defaults_is_refused():
+    with pytest.raises(Unusable, match="scenario Town has no `_scenario_defaults`"):
+        Steps(model_with(type("Town", (Scenario,), {})))
+
+
+@pytest.mark.parametrize(("given", "expected"), [({}, 50), ({"n": 3}, 3)])
+def test_default_scenario_keeps_its_values(given, expected):
+    town = type("Town", (Scenario,), {"_scenario_defaults": {"n": 3, "size": 2}})
+    driver = Steps(model_with(town(n=50, size=2))).start(given, REQUEST)
+    assert driver.model.scenario.n == expected
+
+
+def test_data_set_that_was_never_due_has_only_the_last_state():
+    driver = Driver(Recording(start_time=10), REQUEST)
+    for _ in range(3):
+        driver.step()
+    assert dict(driver.tables())["sales"].columns == {"step": [3], "sold": [7], "time": [3]}
+
+
+def test_data_sets_without_final_metrics_are_named():
+    model = Recording(enabled=False, end_time=2)
+    model.other = Recorder("stock")
+    driver = Driver(model, REQUEST)
+    driver.final()
+    assert subjects(driver.report, "data-set-ended") == ["sales"]
+    assert subjects(driver.report, "second-recorder") == ["stock"]
