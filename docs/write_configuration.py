@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 
 from omegaconf import OmegaConf
 
-from quorumlab.sim_core.models.network.model import NetworkExperiment
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.user_models.settings import ExternalExperiment
 
 DOCS = Path(__file__).resolve().parent

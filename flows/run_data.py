@@ -9,8 +9,8 @@ from warnings import warn
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.built_in.adapter.sources import Source, top_sources
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.text.messages import expect_known
 

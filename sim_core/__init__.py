@@ -20,7 +20,7 @@ def _set_numba_cache_dir() -> None:
     if "NUMBA_CACHE_DIR" in os.environ:
         return
     digest = hashlib.sha256()
-    for path in sorted((package / "network").rglob("*.py")):
+    for path in sorted((package / "built_in" / "engine").rglob("*.py")):
         source = path.read_bytes()
         if b"njit" in source or path.name == "state.py":
             digest.update(source)

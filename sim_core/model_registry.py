@@ -35,7 +35,7 @@ from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
 from quorumlab.sim_core.schema import ModelSettings, StepsSection
 from quorumlab.sim_core.text.messages import expect_known, listed
 
-NETWORK = "quorumlab.sim_core.models.network.model:NETWORK"
+NETWORK = "quorumlab.sim_core.built_in.adapter.model:NETWORK"
 EXTERNAL = "quorumlab.sim_core.user_models.model:EXTERNAL"
 MODELS = {
     name: EntryPoint(name, place, ENTRY_POINTS)

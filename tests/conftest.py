@@ -17,11 +17,11 @@ from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 from threadpoolctl import threadpool_limits
 
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.traffic.datasets import DATASETS
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
@@ -96,7 +96,7 @@ def make_config() -> Callable[..., NetworkConfig]:
 def make_model(make_config: Callable[..., NetworkConfig]) -> Callable[..., Any]:
     """Return a factory for small models."""
     # Mesa takes seconds to import, and all workers wait until xdist has read this file.
-    from quorumlab.sim_core.models.network.mesa_view import NetworkModel
+    from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
 
     def make(*, seed: int = 1, replicate: int = 0, **groups: Any) -> NetworkModel:
         return NetworkModel(make_config(**groups), seed=seed, replicates=[replicate])

@@ -20,12 +20,12 @@ from sqlalchemy import select
 from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.commands.inspect import spec_of
+from quorumlab.sim_core.built_in.engine.adversaries import joined_nodes
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, EXPERIMENT_RUNS, RUNS
-from quorumlab.sim_core.network.adversaries import joined_nodes
-from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_markdown
 

@@ -17,6 +17,9 @@ from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.analysis.spans import Spans
+from quorumlab.sim_core.built_in.adapter.model import NETWORK
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.folders.workspace import existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
@@ -25,9 +28,6 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX
-from quorumlab.sim_core.models.network.model import NETWORK
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 
 MAX_CURVES = 12

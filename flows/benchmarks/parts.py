@@ -51,11 +51,11 @@ def draw_on_all_processors(runs: int) -> float:
 
 def use_ledger(what: str) -> float:
     """Time an `insert` of 1,000 rows (median) or a concurrent `query` (p95), in milliseconds."""
+    from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+    from quorumlab.sim_core.built_in.engine.entries import VOTE, make_entries
     from quorumlab.sim_core.ledger.engine import open_engine
     from quorumlab.sim_core.ledger.rows import insert_entries
     from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-    from quorumlab.sim_core.network.entries import VOTE, make_entries
     from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 
     n = np.arange(1_000)

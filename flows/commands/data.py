@@ -9,15 +9,15 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.sim_core.errors import DataError, QuorumlabError, ServiceUnavailable, UserError
-from quorumlab.sim_core.hashing import cached_sha256
-from quorumlab.sim_core.network.traffic.datasets import (
+from quorumlab.sim_core.built_in.engine.traffic.datasets import (
     DATASETS,
     LABELS,
     Dataset,
     data_folder,
     known_labels,
 )
+from quorumlab.sim_core.errors import DataError, QuorumlabError, ServiceUnavailable, UserError
+from quorumlab.sim_core.hashing import cached_sha256
 from quorumlab.sim_core.text.messages import expect_known
 
 GITHUB = "https://raw.githubusercontent.com"

@@ -24,6 +24,7 @@ from quorumlab.flows.clean_up import MEGABYTE, unfinished_files
 from quorumlab.flows.services.prefect_database import provide_database
 from quorumlab.flows.services.prefect_server import TemporaryServer
 from quorumlab.flows.services.processes import is_free, silence_of, use_services
+from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -38,7 +39,6 @@ from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
 from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
-from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.execution.shared_ray import find_shared_ray

@@ -28,11 +28,11 @@ from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_
 from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
 from quorumlab.flows.config.variables import explained_copying, take_variables
+from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
-from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.text.messages import describe_validation, shown

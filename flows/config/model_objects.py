@@ -29,6 +29,7 @@ from quorumlab.flows.config.imported.sources import (
     sources_of,
 )
 from quorumlab.flows.config.overrides import choose_model
+from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 
@@ -67,7 +68,7 @@ def model_text(model: object) -> str | None:
     _expect_guarded_call(sources, name)
     expect_unchanged(sources, name)
     if not is_own(module):
-        return f"{module.__name__}:{name}"
+        return f"{name_before_moves(module.__name__)}:{name}"
     _expect_same_imports(sources, name)
     return f"{sources[-1].path}:{name}"
 

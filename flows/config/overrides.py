@@ -21,10 +21,10 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.names import without_quoted_names
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.flows.config.submitit import LAUNCHER, instead_of_submitit
+from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.network.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
 

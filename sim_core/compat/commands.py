@@ -9,7 +9,7 @@ from quorumlab.sim_core.errors import UserError
 
 LAWS = (
     "the command `laws` and its studies were removed. docs/built-in/laws.md has the results; "
-    "`pytest tests/nightly/sim_core/network/test_laws.py` in quorumlab's source checks them again"
+    "`pytest tests/nightly/sim_core/built_in/engine/test_laws.py` in quorumlab's source checks them again"
 )
 IGNORED = {
     "benchmark": ("--cache-size", "--runs", "--warmup", "--workers"),

@@ -30,9 +30,12 @@ MOVED_WHOLE: dict[str, str] = {
     "sim_core.models.external": "sim_core.user_models",
     "sim_core.models.external.worker": "sim_core.user_models.model_process",
     "sim_core.speed": "sim_core.user_models.speed",
+    "sim_core.network": "sim_core.built_in.engine",
+    "sim_core.models.network": "sim_core.built_in.adapter",
+    "sim_core.models.anomaly": "sim_core.built_in.agents",
 }
 """Each old folder or module below `quorumlab`, and its place today. The longest match counts."""
-_NETWORK = "sim_core.network"
+_NETWORK = "sim_core.built_in.engine"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
 _COMPARISON = "sim_core.analysis.comparison"
 _EXTERNAL = "sim_core.models.external"
@@ -54,21 +57,21 @@ MOVED = {
     "sim_core": [],
     "sim_core.adversaries": [f"{_NETWORK}.adversaries"],
     "sim_core.adversaries.strategies": [f"{_NETWORK}.adversaries"],
-    "sim_core.agents": ["sim_core.models.network.mesa_view"],
+    "sim_core.agents": ["sim_core.built_in.adapter.mesa_view"],
     "sim_core.config": [
         "sim_core.schema",
         *(f"{_NETWORK}.settings{part}" for part in _SETTINGS),
         "sim_core.config.experiment",
         "sim_core.config.design",
         "sim_core.config.ledger",
-        "sim_core.models.network.model",
+        "sim_core.built_in.adapter.model",
     ],
     "sim_core.consensus": [f"{_NETWORK}.consensus"],
     "sim_core.consensus.rules": [f"{_NETWORK}.consensus"],
     "sim_core.detectors": [f"{_NETWORK}.detectors", f"{_NETWORK}.detectors.base"],
     "sim_core.detectors.base": [f"{_NETWORK}.detectors.base"],
     "sim_core.errors": ["sim_core.errors"],
-    "sim_core.model": ["sim_core.models.network.mesa_view"],
+    "sim_core.model": ["sim_core.built_in.adapter.mesa_view"],
     "sim_core.network": [f"{_NETWORK}.topology", f"{_NETWORK}.dissemination"],
     "sim_core.plugins": [f"{_NETWORK}.plugins"],
     "sim_core.randomness": [f"{_NETWORK}.random_streams"],
@@ -82,7 +85,7 @@ MOVED = {
     "quorumlab.sim_core.model_settings": ["sim_core.schema"],
     "quorumlab.sim_core.needs": ["sim_core.model_interface.needs"],
     "quorumlab.sim_core.operations": ["sim_core.ledger.operations"],
-    "quorumlab.sim_core.plugins": ["sim_core.network.plugins"],
+    "quorumlab.sim_core.plugins": ["sim_core.built_in.engine.plugins"],
     "quorumlab.sim_core.project": ["sim_core.folders.project"],
     "quorumlab.sim_core.rules": ["sim_core.model_interface.rules"],
     "quorumlab.sim_core.run_row": ["sim_core.runs.run_row"],
@@ -184,6 +187,7 @@ MOVED = {
     "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
     f"quorumlab.{_EXTERNAL}.edits.editable": ["sim_core.user_models.edits.document"],
     # Moved after 0.5.0.
+    "quorumlab.sim_core.models": [],
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": [f"{_COMPARISON}.sweeps.two_groups"],
@@ -255,12 +259,21 @@ def spec_of(name: str) -> ModuleSpec | None:
 
 def todays_name(module: str) -> str:
     """Return the name of a module after the moves in `MOVED_WHOLE`."""
+    return _moved(module, MOVED_WHOLE)
+
+
+def name_before_moves(module: str) -> str:
+    """Return the name that a module had in 0.5.0. Run keys contain it, so they must not follow a move."""
+    return _moved(module, {today: old for old, today in MOVED_WHOLE.items()})
+
+
+def _moved(module: str, places: dict[str, str]) -> str:
     name = module.removeprefix("quorumlab.")
-    places = [old for old in MOVED_WHOLE if f"{name}.".startswith(f"{old}.")]
-    if name == module or not places:
+    matches = [place for place in places if f"{name}.".startswith(f"{place}.")]
+    if name == module or not matches:
         return module
-    old = max(places, key=len)
-    return f"quorumlab.{MOVED_WHOLE[old]}{name.removeprefix(old)}"
+    place = max(matches, key=len)
+    return f"quorumlab.{places[place]}{name.removeprefix(place)}"
 
 
 def moved_member(module: str, name: str) -> Any:

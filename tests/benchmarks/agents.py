@@ -11,7 +11,7 @@ from rich.console import Console
 from quorumlab.flows.commands.benchmark import Case, benchmark, measure_here
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.mesa import AnomalyModel
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from tests.support.anomaly.agreement import engine_config
 
 STEPS = 50

@@ -13,9 +13,9 @@ from rich.console import Console
 from quorumlab.flows.commands.benchmark import Case, benchmark, measure_here, seconds_of
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.environment import workspace_folder
-from quorumlab.sim_core.network.random_streams import Streams
-from quorumlab.sim_core.network.traffic import make_traffic
-from quorumlab.sim_core.network.traffic.reading import read_again
+from quorumlab.sim_core.built_in.engine.random_streams import Streams
+from quorumlab.sim_core.built_in.engine.traffic import make_traffic
+from quorumlab.sim_core.built_in.engine.traffic.reading import read_again
 
 FLOWS = (700_000, 78)
 """Rows and features of the recording that `recording` reads: a day of CIC-IDS2017."""

@@ -9,18 +9,18 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.models.anomaly.agents import AnomalyAgent
-    from quorumlab.sim_core.models.anomaly.ledger import Proposal
-    from quorumlab.sim_core.models.anomaly.model import AnomalyModel
-    from quorumlab.sim_core.models.network.mesa_view import NetworkModel, NodeAgent
+    from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel, NodeAgent
+    from quorumlab.sim_core.built_in.agents.agents import AnomalyAgent
+    from quorumlab.sim_core.built_in.agents.ledger import Proposal
+    from quorumlab.sim_core.built_in.agents.model import AnomalyModel
 
 __all__ = ["AnomalyAgent", "AnomalyModel", "NetworkModel", "NodeAgent", "Proposal"]
 _HOMES = {
-    "AnomalyAgent": "anomaly.agents",
-    "AnomalyModel": "anomaly.model",
-    "NetworkModel": "network.mesa_view",
-    "NodeAgent": "network.mesa_view",
-    "Proposal": "anomaly.ledger",
+    "AnomalyAgent": "agents.agents",
+    "AnomalyModel": "agents.model",
+    "NetworkModel": "adapter.mesa_view",
+    "NodeAgent": "adapter.mesa_view",
+    "Proposal": "agents.ledger",
 }
 """Each name is imported on first use, so that neither model loads the other or its libraries."""
 
@@ -28,7 +28,7 @@ _HOMES = {
 def __getattr__(name: str) -> Any:
     if name not in _HOMES:
         raise AttributeError(f"module 'quorumlab.mesa' has no attribute {name!r}")
-    return getattr(import_module(f"quorumlab.sim_core.models.{_HOMES[name]}"), name)
+    return getattr(import_module(f"quorumlab.sim_core.built_in.{_HOMES[name]}"), name)
 
 
 def __dir__() -> list[str]:

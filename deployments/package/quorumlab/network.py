@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.network.adversaries import ADVERSARIES, Adversary, Ballot
-from quorumlab.sim_core.network.consensus import RULES, Outcome, Tally, decide
-from quorumlab.sim_core.network.detectors import DETECTORS
-from quorumlab.sim_core.network.detectors.base import Detector, flows_innermost, spread_rows
-from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
-from quorumlab.sim_core.network.plugins import Plugin
-from quorumlab.sim_core.network.settings import AdversaryBase, DetectorBase, NetworkConfig
-from quorumlab.sim_core.network.topology import TOPOLOGIES
-from quorumlab.sim_core.network.traffic import TRAFFIC
-from quorumlab.sim_core.network.traffic.base import (
+from quorumlab.sim_core.built_in.engine.adversaries import ADVERSARIES, Adversary, Ballot
+from quorumlab.sim_core.built_in.engine.consensus import RULES, Outcome, Tally, decide
+from quorumlab.sim_core.built_in.engine.detectors import DETECTORS
+from quorumlab.sim_core.built_in.engine.detectors.base import Detector, flows_innermost, spread_rows
+from quorumlab.sim_core.built_in.engine.dissemination import DISSEMINATIONS
+from quorumlab.sim_core.built_in.engine.plugins import Plugin
+from quorumlab.sim_core.built_in.engine.settings import AdversaryBase, DetectorBase, NetworkConfig
+from quorumlab.sim_core.built_in.engine.topology import TOPOLOGIES
+from quorumlab.sim_core.built_in.engine.traffic import TRAFFIC
+from quorumlab.sim_core.built_in.engine.traffic.base import (
     REFERENCE_FLOWS,
     STEP_MILLISECONDS,
     TCP,

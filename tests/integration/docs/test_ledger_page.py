@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from tests.support.docs.pages import ROOT
 from tests.support.ledger.ledger_tools import execute, open_ledger, register, run_specs
 

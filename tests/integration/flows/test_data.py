@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 import pytest
 
-from quorumlab.sim_core.network.traffic.datasets import DATASETS, LABELS, SMTP
+from quorumlab.sim_core.built_in.engine.traffic.datasets import DATASETS, LABELS, SMTP
 from tests.support.commands.inline import Done, call
 from tests.support.docs.pages import ROOT, commands_of
 

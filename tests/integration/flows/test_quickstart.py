@@ -12,8 +12,8 @@ from quorumlab.sim_core.analysis.comparison.differences import difference_of, ho
 from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, sample
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
-from quorumlab.sim_core.models.network.metric_meanings import METRICS
-from quorumlab.sim_core.network.metrics import Metrics
+from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
+from quorumlab.sim_core.built_in.engine.metrics import Metrics
 from tests.support.commands.inline import call, own_environment, run_inline
 
 

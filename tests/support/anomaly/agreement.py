@@ -7,8 +7,8 @@ from scipy import stats
 
 from quorumlab.mesa import AnomalyModel
 from quorumlab.network import NetworkConfig
-from quorumlab.sim_core.network.metrics import summarise
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+from quorumlab.sim_core.built_in.engine.metrics import summarise
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from tests.support.anomaly.margins import ALPHA, COMMON, LOOKS, MARGINS, SETTINGS, STEPS
 
 

@@ -1,7 +1,7 @@
 """Faults to plant in the agents or in the engine, each with a setting in which it matters."""
 
-from quorumlab.sim_core.models.anomaly import agents, ledger
-from quorumlab.sim_core.network import consensus, metrics
+from quorumlab.sim_core.built_in.agents import agents, ledger
+from quorumlab.sim_core.built_in.engine import consensus, metrics
 
 MESSAGES = metrics._messages
 

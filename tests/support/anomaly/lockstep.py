@@ -8,11 +8,11 @@ import pytest
 from mesa.agent import AgentSet
 
 from quorumlab.mesa import AnomalyAgent, AnomalyModel
-from quorumlab.sim_core.models.anomaly.model import LIARS
-from quorumlab.sim_core.models.anomaly.reporters import COUNTS
-from quorumlab.sim_core.network.adversaries import Ballot
-from quorumlab.sim_core.network.consensus import Outcome
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+from quorumlab.sim_core.built_in.agents.model import LIARS
+from quorumlab.sim_core.built_in.agents.reporters import COUNTS
+from quorumlab.sim_core.built_in.engine.adversaries import Ballot
+from quorumlab.sim_core.built_in.engine.consensus import Outcome
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from tests.support.anomaly.agreement import engine_config
 
 

@@ -17,8 +17,8 @@ import pytest
 from quorumlab.flows.cli import main
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
+from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import RunFailed
-from quorumlab.sim_core.network.entries import KINDS
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 

@@ -14,7 +14,7 @@ MODULES = (
     "quorumlab.flows.api",
     "quorumlab.flows.prefect_flow",
     "quorumlab.sim_core.user_models.model",
-    "quorumlab.sim_core.models.network.model",
+    "quorumlab.sim_core.built_in.adapter.model",
     "quorumlab.sim_core.charts.gallery",
     "alembic.command",
     "great_expectations",
@@ -35,7 +35,7 @@ def preload():
         import_module(name)
     runpy.run_path(str(Path(__file__).with_name("library_caches.py")))["install_caches"]()
     sys.modules["quorumlab.flows.config.compose"].compose_experiment([])
-    import_module("quorumlab.sim_core.models.network.identity").model_version()
+    import_module("quorumlab.sim_core.built_in.adapter.identity").model_version()
     return after_fork
 
 

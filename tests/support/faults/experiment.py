@@ -12,8 +12,8 @@ from typing import Any
 import psutil
 
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger.tables import BLOCKS
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.commands.program import Program

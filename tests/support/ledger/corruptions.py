@@ -11,12 +11,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from quorumlab.sim_core.built_in.adapter.checks import ALLOWED, COUNTED
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import BLOCKS
-from quorumlab.sim_core.models.network.checks import ALLOWED, COUNTED
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import METRIC_COUNTS
-from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.runs.plan import result_relevant
 from tests.support.ledger.ledger_tools import execute, open_ledger, rechain_in, register, run_specs
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Literal, get_args, get_origin
 
-from quorumlab.sim_core.network.plugins import built_in
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.plugins import built_in
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.schema import Frozen
 
 SMALL: dict[str, Any] = {

@@ -20,7 +20,7 @@ import yaml
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.search_path import CONF
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.network.cases import merged
 from tests.support.network.real_data import FOLDER

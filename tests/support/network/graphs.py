@@ -5,7 +5,7 @@ from __future__ import annotations
 import networkx as nx
 import numpy as np
 
-from quorumlab.sim_core.network.topology import Cells, Topology
+from quorumlab.sim_core.built_in.engine.topology import Cells, Topology
 
 
 def graph_of(topology: Topology, position: Cells) -> nx.DiGraph:

@@ -14,8 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import special, stats
 
-from quorumlab.sim_core.network.metrics import Metrics
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.metrics import Metrics
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from tests.support.network import theory
 

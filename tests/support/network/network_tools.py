@@ -8,13 +8,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.network.consensus import Outcome
-from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
-from quorumlab.sim_core.network.dissemination.base import Deliveries
-from quorumlab.sim_core.network.random_streams import Streams
-from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.state import Proposals
-from quorumlab.sim_core.network.topology import TOPOLOGIES, Topology
+from quorumlab.sim_core.built_in.engine.consensus import Outcome
+from quorumlab.sim_core.built_in.engine.dissemination import DISSEMINATIONS
+from quorumlab.sim_core.built_in.engine.dissemination.base import Deliveries
+from quorumlab.sim_core.built_in.engine.random_streams import Streams
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.state import Proposals
+from quorumlab.sim_core.built_in.engine.topology import TOPOLOGIES, Topology
 
 Mask = NDArray[np.bool_]
 

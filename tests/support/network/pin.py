@@ -1,4 +1,4 @@
-"""Prove an edit of `sim_core/network/` with baseline and oracle, and record it in the pin."""
+"""Prove an edit of `sim_core/built_in/engine/` with baseline and oracle, and record it in the pin."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from pathlib import Path
 
 import yaml
 
+from quorumlab.sim_core.built_in.adapter.identity import FOLDER
+from quorumlab.sim_core.built_in.adapter.pin import PIN_FILE, Pin, file_hashes, read_pin
+from quorumlab.sim_core.built_in.engine.traffic import DATA_FILES
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.models.network.identity import FOLDER
-from quorumlab.sim_core.models.network.pin import PIN_FILE, Pin, file_hashes, read_pin
-from quorumlab.sim_core.network.traffic import DATA_FILES
 from tests.support.network.choices import BASELINE
 
 PROOF = (
-    "tests/unit/sim_core/network/contracts/test_baseline.py::test_result_equals_the_baseline",
-    "tests/unit/sim_core/network/test_reference.py",
+    "tests/unit/sim_core/built_in/engine/contracts/test_baseline.py::test_result_equals_the_baseline",
+    "tests/unit/sim_core/built_in/engine/test_reference.py",
 )
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.network.traffic.datasets import DATASETS
+from quorumlab.sim_core.built_in.engine.traffic.datasets import DATASETS
 
 FOLDER = Path(
     os.environ.get("QUORUMLAB_DATA") or Path(__file__).resolve().parents[4] / "shared" / "data"

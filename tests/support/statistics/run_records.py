@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.models.network.metric_meanings import METRICS
 
 NETWORK = Meanings(METRICS)
 

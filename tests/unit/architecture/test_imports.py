@@ -5,8 +5,8 @@ from __future__ import annotations
 import ast
 from pathlib import Path
 
-from quorumlab.sim_core.models.network.identity import FOLDER
-from quorumlab.sim_core.models.network.pin import file_hashes
+from quorumlab.sim_core.built_in.adapter.identity import FOLDER
+from quorumlab.sim_core.built_in.adapter.pin import file_hashes
 
 SHARED = {"compat", "compat.plugins", "errors", "hashing", "schema", "text.messages"}
 SHARED |= {"model_interface.entries", "model_interface.simulation", "folders.temporary"}
@@ -30,11 +30,13 @@ def imports_of(path: Path) -> set[str]:
 def test_network_imports_nothing_that_its_version_leaves_out() -> None:
     """Else a change there could change results without changing the keys of runs."""
     pinned = {
-        name[3:-3].replace("/", ".") for name in file_hashes(FOLDER) if name.startswith("../")
+        name[6:-3].replace("/", ".") for name in file_hashes(FOLDER) if name.startswith("../")
     }
     allowed = {f"quorumlab.sim_core.{name}" for name in SHARED | pinned}
     for path in FOLDER.rglob("*.py"):
-        others = {n for n in imports_of(path) if not n.startswith("quorumlab.sim_core.network")}
+        others = {
+            n for n in imports_of(path) if not n.startswith("quorumlab.sim_core.built_in.engine")
+        }
         assert others <= allowed, path
 
 

@@ -13,6 +13,16 @@ import pytest
 
 from quorumlab.flows.cli.main import app
 from quorumlab.flows.config.hydra_errors import known_keys
+from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
+from quorumlab.sim_core.built_in.engine.entries import (
+    ENTRIES,
+    KINDS,
+    METRIC_COUNTS,
+    METRIC_VALUES,
+    decision_dtype,
+    proposal_dtype,
+)
+from quorumlab.sim_core.built_in.engine.metrics import derived_ratios, summarise
 from quorumlab.sim_core.errors import Interrupted, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,
@@ -25,16 +35,6 @@ from quorumlab.sim_core.ledger.tables import (
     SUMMARIES,
 )
 from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
-from quorumlab.sim_core.models.network.mesa_view import NetworkModel
-from quorumlab.sim_core.network.entries import (
-    ENTRIES,
-    KINDS,
-    METRIC_COUNTS,
-    METRIC_VALUES,
-    decision_dtype,
-    proposal_dtype,
-)
-from quorumlab.sim_core.network.metrics import derived_ratios, summarise
 from quorumlab.tasks.monitoring.exporters import METRICS
 from tests.support.docs.pages import ROOT
 from tests.support.surface import record

@@ -12,6 +12,7 @@ from sqlalchemy import text
 
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.results import run_records, steps_frame
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.errors import LedgerFailed
 from quorumlab.sim_core.ledger import verify
@@ -19,7 +20,6 @@ from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows

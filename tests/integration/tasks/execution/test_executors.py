@@ -88,7 +88,7 @@ def test_killed_worker_is_reported_and_replaced(pool: ProcessExecutor, make_spec
 def test_workers_end_with_a_driver_that_was_killed() -> None:
     script = """
 import sys
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.process_executor import ProcessExecutor
 pool = ProcessExecutor(2, 2)
@@ -172,8 +172,8 @@ def test_worker_loads_no_library_that_a_run_does_not_need() -> None:
 import sys
 from quorumlab.sim_core.runs.batch import simulate_jobs
 import quorumlab.tasks.execution.worker_process
-from quorumlab.sim_core.models.network.model import NETWORK
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.adapter.model import NETWORK
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec
 NETWORK.load_in_worker()
 config = NetworkConfig.model_validate({"simulation": {"nodes": 8, "steps": 12}})

@@ -15,7 +15,7 @@ from mlflow.entities import Dataset, DatasetInput, LoggedModelOutput
 from scipy import stats
 
 import quorumlab
-from quorumlab.sim_core.models.network import identity
+from quorumlab.sim_core.built_in.adapter import identity
 from tests.integration.tasks.mlflow.test_tracking import KilledError, client_of, published, run
 from tests.support.commands.inline import call
 from tests.support.surface.services import lost_in_mlflow

@@ -13,8 +13,8 @@ import pytest
 from mlflow import MlflowClient
 
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
+from quorumlab.sim_core.built_in.adapter import identity
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.models.network import identity
 from quorumlab.tasks.history.nights import Night, publish_night
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 from tests.integration.tasks.mlflow.test_tracking import KilledError

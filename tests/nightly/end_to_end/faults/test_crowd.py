@@ -46,7 +46,7 @@ def test_other_configuration_is_refused_and_other_code_starts_over(tmp_path: Pat
     assert program.run(*plain).returncode == 0
     refused = program.run(*plain, "simulation.nodes=13")
     assert refused.returncode == 2, refused.stderr
-    metrics = code / "quorumlab" / "sim_core" / "network" / "metrics.py"
+    metrics = code / "quorumlab" / "sim_core" / "built_in" / "engine" / "metrics.py"
     metrics.write_text(metrics.read_text().replace('"""', '"""Changed. ', 1))
     again = program.run(*plain)
     assert again.returncode == 0, again.stderr

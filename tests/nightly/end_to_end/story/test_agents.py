@@ -70,7 +70,7 @@ def test_runs_are_reused_until_the_installed_agents_change(project, model):
     (core,) = project.command.parents[1].glob("lib/*/site-packages/quorumlab/sim_core")
     command = "run", "--model", model, *QUICK, "validation=off"
     run(project, *command)
-    for file, reused in (("models/network/mesa_view.py", 1), ("models/anomaly/agents.py", 0)):
+    for file, reused in (("built_in/adapter/mesa_view.py", 1), ("built_in/agents/agents.py", 0)):
         with (core / file).open("a") as source:
             source.write("CHANGED = True\n")
         assert f"({reused} reused)" in run(project, *command)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from quorumlab.sim_core.network.philox import UNIT, fill_words
-from quorumlab.sim_core.network.random_streams import Purpose, Streams
+from quorumlab.sim_core.built_in.engine.philox import UNIT, fill_words
+from quorumlab.sim_core.built_in.engine.random_streams import Purpose, Streams
 
 
 def words(

@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 from hypothesis import assume
 
+from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
+from quorumlab.sim_core.built_in.engine.entries import KINDS
+from quorumlab.sim_core.built_in.engine.metrics import summarise
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.model_interface.entries import Entries
-from quorumlab.sim_core.models.network.mesa_view import NetworkModel
-from quorumlab.sim_core.network.entries import KINDS
-from quorumlab.sim_core.network.metrics import summarise
-from quorumlab.sim_core.network.settings import NetworkConfig
 from tests.support.network.reference.coverage import events_of_step
 from tests.support.network.reference.model import OracleModel
 from tests.support.network.reference.records import Ranking, summary

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from quorumlab.sim_core.network.adversaries import ADVERSARIES
-from quorumlab.sim_core.network.consensus import RULES
-from quorumlab.sim_core.network.detectors import DETECTORS
-from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
-from quorumlab.sim_core.network.entries import KINDS
-from quorumlab.sim_core.network.settings.protocol import SECTIONS
-from quorumlab.sim_core.network.topology import TOPOLOGIES
+from quorumlab.sim_core.built_in.engine.adversaries import ADVERSARIES
+from quorumlab.sim_core.built_in.engine.consensus import RULES
+from quorumlab.sim_core.built_in.engine.detectors import DETECTORS
+from quorumlab.sim_core.built_in.engine.dissemination import DISSEMINATIONS
+from quorumlab.sim_core.built_in.engine.entries import KINDS
+from quorumlab.sim_core.built_in.engine.settings.protocol import SECTIONS
+from quorumlab.sim_core.built_in.engine.topology import TOPOLOGIES
 from tests.support.network.reference.agents import ABSTAIN, Silent
 from tests.support.network.reference.model import OracleModel
 

@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.network.detectors import make_detector
-from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.detectors import make_detector
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from tests.support.network.reference.signatures import Flows, Proposal
 
 LARGEST = float(np.finfo(np.float32).max)
@@ -122,7 +122,7 @@ class Cusum(Detector):
 
 
 class OneRow(Detector):
-    """One row of a detector of `quorumlab.sim_core.network.detectors`, which have tests of their own."""
+    """One row of a detector of `quorumlab.sim_core.built_in.engine.detectors`, which have tests of their own."""
 
     is_exact = True
 

@@ -12,10 +12,10 @@ import mesa
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.built_in.engine.random_streams import Streams
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.traffic import make_traffic
 from quorumlab.sim_core.model_interface.entries import Entries
-from quorumlab.sim_core.network.random_streams import Streams
-from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.traffic import make_traffic
 from tests.support.network.reference import records
 from tests.support.network.reference.agents import LIARS, Node
 from tests.support.network.reference.consensus import CONFIRMED, PENDING, Ballots, draw_seats

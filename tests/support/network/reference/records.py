@@ -9,8 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.stats import rankdata
 
-from quorumlab.sim_core.model_interface.entries import Entries
-from quorumlab.sim_core.network.entries import (
+from quorumlab.sim_core.built_in.engine.entries import (
     ALERT,
     METRICS,
     SUPPORT,
@@ -18,6 +17,7 @@ from quorumlab.sim_core.network.entries import (
     decision_dtype,
     proposal_dtype,
 )
+from quorumlab.sim_core.model_interface.entries import Entries
 from tests.support.network.reference.agents import ABSTAIN, ACCEPT, REJECT, Node
 from tests.support.network.reference.signatures import CLOSE, Proposal
 

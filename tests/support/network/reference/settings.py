@@ -6,12 +6,12 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from quorumlab.sim_core.network.adversaries import ADVERSARIES
-from quorumlab.sim_core.network.consensus import RULES
-from quorumlab.sim_core.network.detectors import DETECTORS
-from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
-from quorumlab.sim_core.network.settings.traffic import ATTACK_FAMILIES
-from quorumlab.sim_core.network.topology import TOPOLOGIES
+from quorumlab.sim_core.built_in.engine.adversaries import ADVERSARIES
+from quorumlab.sim_core.built_in.engine.consensus import RULES
+from quorumlab.sim_core.built_in.engine.detectors import DETECTORS
+from quorumlab.sim_core.built_in.engine.dissemination import DISSEMINATIONS
+from quorumlab.sim_core.built_in.engine.settings.traffic import ATTACK_FAMILIES
+from quorumlab.sim_core.built_in.engine.topology import TOPOLOGIES
 
 Groups = dict[str, Any]
 Strategy = st.SearchStrategy[Any]

@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 
 from quorumlab import load
-from quorumlab.sim_core.network.entries import KINDS
+from quorumlab.sim_core.built_in.engine.entries import KINDS
 from tests.support.commands.inline import call, run_inline
 
 

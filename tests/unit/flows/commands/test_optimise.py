@@ -14,11 +14,11 @@ from quorumlab.flows.config.compose import compose_experiment, compose_optimisat
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.flows.stored_settings import stored_experiment
+from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.methods.search.report import Optimisation
-from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.outcome import Outcome
 from tests.support.commands.inline import OutcomeListener, run_inline

@@ -18,8 +18,8 @@ from quorumlab.sim_core.analysis.results import (
     run_records,
     steps_frame,
 )
+from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
 from tests.support.statistics.run_records import record
 

@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.built_in.engine.adversaries import Ballot, Colluder
+from quorumlab.sim_core.built_in.engine.settings.protocol import AdversaryBase, malicious_count
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.compat.modules import spec_of
 from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.compat.plugins import current_adversary, old_base_class
-from quorumlab.sim_core.network.adversaries import Ballot, Colluder
-from quorumlab.sim_core.network.settings.protocol import AdversaryBase, malicious_count
 from quorumlab.sim_core.schema import dump_for_key
 from tests.support.commands.inline import call
 
@@ -76,8 +76,8 @@ def test_flags_are_translated(old, new):
 @pytest.mark.parametrize(
     ("command", "advice"),
     [
-        ("laws --replicates 3", "tests/nightly/sim_core/network/test_laws.py"),
-        ("run +study=laws/gossip", "tests/nightly/sim_core/network/test_laws.py"),
+        ("laws --replicates 3", "tests/nightly/sim_core/built_in/engine/test_laws.py"),
+        ("run +study=laws/gossip", "tests/nightly/sim_core/built_in/engine/test_laws.py"),
         ("benchmark --suite ray", "sweep_300"),
         ("profile --summary", "WORKSPACE/profiles"),
         ("optimise optimise.metric=[f1,recall]", "optimise.constraints"),

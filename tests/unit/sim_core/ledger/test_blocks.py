@@ -14,9 +14,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.extra import numpy as hnp
 
-from quorumlab.sim_core.ledger.rows import entry_rows, pack_records
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import (
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import (
     ENTRIES,
     KINDS,
     METRIC_VALUES,
@@ -30,6 +29,7 @@ from quorumlab.sim_core.network.entries import (
     proposal_dtype,
     unpack_ballots,
 )
+from quorumlab.sim_core.ledger.rows import entry_rows, pack_records
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 
 N_VOTERS, N_FEATURES = 6, 3

@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import KEPT, KINDS
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost
 from quorumlab.sim_core.ledger import store
 from quorumlab.sim_core.ledger.claims import Standing
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import KEPT, KINDS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.ledger.ledger_rows import CONTENT, rows_of, run_of

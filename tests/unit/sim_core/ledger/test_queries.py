@@ -10,11 +10,11 @@ from ipaddress import IPv4Address
 
 import pytest
 
+from quorumlab.sim_core.built_in.adapter.sources import top_sources
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.rows import stream_entries
-from quorumlab.sim_core.models.network.sources import top_sources
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import KINDS
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.ledger.ledger_rows import rows_of
 
@@ -53,7 +53,7 @@ def test_stream_includes_rows_that_are_committed_meanwhile(
 def test_top_sources_are_counted_from_the_alerts(
     ledger, register, execute, make_spec, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("quorumlab.sim_core.models.network.sources.MIN_ALERTS", 2)
+    monkeypatch.setattr("quorumlab.sim_core.built_in.adapter.sources.MIN_ALERTS", 2)
     spec, without_alerts = make_spec(detail="alerts"), make_spec(replicate=1)
     register(ledger, spec, without_alerts)
     alerts = [a for s in execute(ledger, spec) for a in s.rows["alert"] if 3 <= a["step"] <= 8]

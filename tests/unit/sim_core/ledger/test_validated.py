@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 from sqlalchemy import Table
 
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger import validation
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from tests.support.ledger.ledger_rows import one_bit_off, set_value
 

@@ -9,6 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.sim_core.built_in.adapter.checks import QUERIES
+from quorumlab.sim_core.built_in.adapter.comparisons import summary
+from quorumlab.sim_core.built_in.adapter.model import NETWORK
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger.expectations import rules_of
 from quorumlab.sim_core.ledger.rows import insert_rows
 from quorumlab.sim_core.ledger.validation import (
@@ -18,10 +22,6 @@ from quorumlab.sim_core.ledger.validation import (
     render_html,
     validate_runs,
 )
-from quorumlab.sim_core.models.network.checks import QUERIES
-from quorumlab.sim_core.models.network.comparisons import summary
-from quorumlab.sim_core.models.network.model import NETWORK
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from tests.support.ledger.corruptions import (
     CHAIN,
     CORRUPTIONS,

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 from sqlalchemy import Table
 
+from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+from quorumlab.sim_core.built_in.engine.entries import KINDS
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.ledger.verify import verify_run
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
-from quorumlab.sim_core.network.entries import KINDS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash
 from tests.support.ledger.ledger_rows import one_bit_off, set_value

@@ -12,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from pydantic import ValidationError
 
+from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.config.design import OptimiseConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, identity, propose
@@ -24,7 +25,6 @@ from quorumlab.sim_core.methods.search.trials import (
     best_trial,
     trial_of,
 )
-from quorumlab.sim_core.models.network.model import NetworkExperiment
 from tests.support.statistics.run_records import record
 
 FACTORS = {

@@ -15,10 +15,10 @@ import psutil
 import pytest
 import zstandard
 
+from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
+from quorumlab.sim_core.built_in.adapter.model import NETWORK
+from quorumlab.sim_core.built_in.engine.state import State
 from quorumlab.sim_core.errors import CheckpointMismatch, FileWriteError
-from quorumlab.sim_core.models.network.mesa_view import NetworkModel
-from quorumlab.sim_core.models.network.model import NETWORK
-from quorumlab.sim_core.network.state import State
 from quorumlab.sim_core.runs.checkpoints import (
     COMPRESSED,
     MAX_COMPRESSED,

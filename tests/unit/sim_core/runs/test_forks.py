@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs import batch
 from quorumlab.sim_core.runs.batch import Job, RunError, prefix_batches, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate

@@ -8,9 +8,9 @@ from typing import Any
 import numpy as np
 import pytest
 
+from quorumlab.sim_core.built_in.engine.entries import KINDS
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
-from quorumlab.sim_core.network.entries import KINDS
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 

@@ -8,15 +8,15 @@ import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.launch import prepare
+from quorumlab.sim_core.built_in.adapter.dry_run import COPIES, estimated_mb
+from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import first_plan, method_of
-from quorumlab.sim_core.models.network.dry_run import COPIES, estimated_mb
-from quorumlab.sim_core.models.network.model import NetworkExperiment
-from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.tasks.execution.capacity import n_workers, refuse_what_does_not_fit
 
 

@@ -12,10 +12,10 @@ import pytest
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.built_in.adapter.mesa_view import NetworkModel
+from quorumlab.sim_core.built_in.adapter.metric_meanings import METRICS
+from quorumlab.sim_core.built_in.engine.metrics import summarise
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.models.network.mesa_view import NetworkModel
-from quorumlab.sim_core.models.network.metric_meanings import METRICS
-from quorumlab.sim_core.network.metrics import summarise
 from tests.support.statistics.run_records import record, records
 
 BASE = np.random.default_rng(1).normal(0.8, 0.05, 20)

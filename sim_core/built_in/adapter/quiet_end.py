@@ -1,0 +1,21 @@
+"""Notice a run that goes on long after its attacks, whose steps do not grow with it."""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
+from quorumlab.sim_core.text.doubts import Doubt
+
+
+def quiet_end(config: NetworkConfig, steps: int) -> list[Doubt]:
+    """Return a warning if most of the measured steps come after the last campaign."""
+    campaigns = getattr(config.traffic, "campaigns", ())  # recorded traffic has none
+    ends = [each.start + each.duration for each in campaigns if each.start < steps]
+    end, first = max(ends, default=steps), config.metrics.from_step
+    if first >= end or steps - end <= end - first:  # the first measures the aftermath on purpose
+        return []
+    text = (
+        f"most of the run has no attack: traffic.campaigns has none after step {end - 1:,}, "
+        "so precision and F1 fall as the run gets longer"
+    )
+    advice = "Raise a campaign's duration, as in traffic.campaigns.0.duration=STEPS, or lower simulation.steps"
+    return [Doubt("attacks-end-early", text, advice=advice)]
