@@ -32,8 +32,8 @@ from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import shortened
 
 if TYPE_CHECKING:

@@ -26,9 +26,6 @@ from quorumlab.flows.slurm.jobs import versions_of_jobs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
-from quorumlab.sim_core.folders import temporary
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.deletion import delete_unused, unused_attempts
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
@@ -48,6 +45,9 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
+from quorumlab.sim_core.system.folders import temporary
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import UNFINISHED, Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.versions.copies import abandoned, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord

@@ -24,11 +24,11 @@ from quorumlab.flows.slurm.submit import results_of, submit
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
-from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart, with_name
 from quorumlab.tasks.name import NamedPlan

@@ -21,8 +21,8 @@ from threading import Event
 from typing import IO, TYPE_CHECKING, Any, NoReturn
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
-from quorumlab.sim_core.machine.operating_system import IS_UNIX
+from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

@@ -32,9 +32,9 @@ from quorumlab.sim_core.errors import (
     PrefectUnseen,
     ServiceUnavailable,
 )
-from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result

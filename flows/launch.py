@@ -46,8 +46,6 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.terminal.questions import agrees
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, count_runs, keys_in_parts
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
@@ -57,6 +55,8 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.tasks.history.generated_names import name_apart
 from quorumlab.tasks.history.name_use import Way
 from quorumlab.tasks.mlflow.client import tracking_address

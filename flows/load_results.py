@@ -15,13 +15,13 @@ from quorumlab.flows.terminal.experiments import swept_in
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.report.origin import source_of
 
 if TYPE_CHECKING:

@@ -15,9 +15,9 @@ from quorumlab.flows.commands.replay import replay_run
 from quorumlab.flows.deployed import compose_for_worker, deployed, run_command, run_composed
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import cases_of_suite
-from quorumlab.sim_core.folders.host_lock import mark_of_other_host
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
 
 CANARY = (

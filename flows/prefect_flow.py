@@ -24,9 +24,9 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
 )
-from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import name_apart

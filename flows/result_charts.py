@@ -58,8 +58,8 @@ class ResultCharts:
         panels: Sequence[str] = (),
     ) -> alt.TopLevelMixin:
         """Return a metric over the factors. If there are none, return its values at each point."""
-        from quorumlab.sim_core.charts.points import intervals
-        from quorumlab.sim_core.charts.theme import Colours
+        from quorumlab.sim_core.findings.charts.points import intervals
+        from quorumlab.sim_core.findings.charts.theme import Colours
 
         views = self._conclude().views
         if views is not None:
@@ -80,7 +80,7 @@ class ResultCharts:
 
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:
         """Return a chart such as `over_wait` for any metric. Which few have files depends on the findings."""
-        from quorumlab.sim_core.charts.factors import named_chart
+        from quorumlab.sim_core.findings.charts.factors import named_chart
 
         kind, _, metric = name.partition("_")
         views = self._conclude().views
@@ -92,7 +92,7 @@ class ResultCharts:
 
     def _repr_html_(self) -> str:
         """Return the answer, its picture, the warnings and the main table."""
-        from quorumlab.sim_core.charts.theme import render_chart
+        from quorumlab.sim_core.findings.charts.theme import render_chart
 
         lead = next((render_chart(*each).svg for each in self._charts()), None)
         return notebook_view(self.name, self._results.records, self._conclude(), lead)

@@ -25,10 +25,10 @@ from coolname.data import config as word_lists
 from prefect.runtime import flow_run
 
 from quorumlab.flows.config.overrides import as_name
-from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 
 PAGES = Path(prefect.__file__).parent / "server"
 FORM_SCRIPTS = "ui-v2/assets/deployment_._id.run-*.js"

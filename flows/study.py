@@ -24,11 +24,11 @@ from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
-from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.history.nights import (
     SPEED_FOLDER,

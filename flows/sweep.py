@@ -20,9 +20,9 @@ from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.registered import WORD, registration
 from quorumlab.flows.deployed import deployed, run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
-from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 

@@ -7,7 +7,7 @@ import hashlib
 import os
 from pathlib import Path
 
-from quorumlab.sim_core.folders.user_folders import cache_folder
+from quorumlab.sim_core.system.folders.user_folders import cache_folder
 
 
 def _set_numba_cache_dir() -> None:

@@ -22,7 +22,7 @@ from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from typing import IO
 
-from quorumlab.sim_core.machine.forked import ForkedProcess
+from quorumlab.sim_core.system.machine.forked import ForkedProcess
 from quorumlab.tasks.fork_servers import fork_server
 
 DEATH_SECONDS = 10.0

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any, ParamSpec, TypeVar, cast
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.machine.operating_system import usable_processors
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks.child_process import ChildProcess, from_parent
 from quorumlab.tasks.fork_servers import fork_server
 

@@ -12,8 +12,8 @@ from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.mlflow.client import SQLITE, patiently
 from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES, describe_experiment

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError, MlflowUnread, UserError
-from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import listed, without_logins
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.tables.cells import Cells
+    from quorumlab.sim_core.tables.cells import Cells
 
 MLFLOW = "mlflow:"
 """Prefix that marks the name of an MLflow experiment."""
@@ -48,7 +48,7 @@ def read_tables(
     Raises:
         UserError: a file cannot be read, or they do not belong together.
     """
-    from quorumlab.sim_core.analysis.tables.files import joined
+    from quorumlab.sim_core.tables.files import joined
 
     files = list(dict.fromkeys(file for source in sources for file in _files_in(source)))
     if len(files) == 1:
@@ -106,7 +106,7 @@ def read_table(
         DataError: it cannot be read, or is empty.
         ServiceUnavailable: MLflow does not answer.
     """
-    from quorumlab.sim_core.analysis.tables.formats import read_cells
+    from quorumlab.sim_core.tables.formats import read_cells
 
     try:
         if source.startswith(MLFLOW):
@@ -128,7 +128,7 @@ def read_table(
 
 
 def _content(source: str, max_rows: int | None) -> bytes:
-    from quorumlab.sim_core.analysis.tables.sizes import MAX_UNPACKED_BYTES, check_rows
+    from quorumlab.sim_core.tables.sizes import MAX_UNPACKED_BYTES, check_rows
 
     if source.startswith(("http://", "https://")):
         from urllib.request import urlopen
@@ -152,7 +152,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
     """Return parameters and metrics of an experiment's runs, the oldest first."""
     import pandas as pd
 
-    from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
+    from quorumlab.sim_core.tables.cells import cells_of_frame
     from quorumlab.tasks.mlflow.completion import is_live
 
     runs = [

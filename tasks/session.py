@@ -15,8 +15,6 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.folders import temporary
-from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.operations import Operations
@@ -25,6 +23,8 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.folders import temporary
+from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.versions import copies
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry

@@ -12,8 +12,8 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
 from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.runs.run_row import DESCRIBED, State
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import has_suites

@@ -21,12 +21,12 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_par
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import write_whole, writing_whole
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.validation import ValidationReport
-from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import descriptions
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import write_whole, writing_whole
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
@@ -39,7 +39,7 @@ from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.sim_core.charts.gallery import Gallery, Section
+    from quorumlab.sim_core.findings.charts.gallery import Gallery, Section
 
 HIDDEN = {
     "number",
@@ -216,7 +216,7 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 
 
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
-    from quorumlab.sim_core.charts.gallery import resource_curves
+    from quorumlab.sim_core.findings.charts.gallery import resource_curves
 
     yield from outcome.conclusion.charts(steps_source(session))
     if outcome.effort.executions:

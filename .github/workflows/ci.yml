@@ -62,4 +62,4 @@ jobs:
           python-version: "3.13"
       - run: python -m pip install .
       - run: quorumlab --help
-      - run: quorumlab compare tests/unit/sim_core/analysis/tables/files/clean.csv
+      - run: quorumlab compare tests/unit/sim_core/tables/files/clean.csv

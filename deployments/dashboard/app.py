@@ -15,7 +15,7 @@ from quorumlab.dashboard.origins import refuse_foreign_origins
 from quorumlab.dashboard.queries import experiments, open_ledger
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.system.folders.workspace import Workspace
 
 
 def health(_: Request) -> JSONResponse:

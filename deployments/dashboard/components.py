@@ -24,8 +24,8 @@ from quorumlab.flows.config.own_models import registered_models
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_markdown
 
 Answer = TypeVar("Answer")

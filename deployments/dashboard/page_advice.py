@@ -12,7 +12,7 @@ from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import experiments
 from quorumlab.flows.services.processes import read_services
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 from quorumlab.tasks.monitoring.utilisation import LITTLE

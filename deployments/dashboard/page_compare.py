@@ -12,12 +12,12 @@ from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.flows.commands.compare import compare_experiments
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.run_queries import count_runs
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.report.page import report_data, report_page
 
 MAX_RUNS = 20_000
@@ -75,7 +75,7 @@ def own_report(ledger: Ledger, name: str) -> str:
     Raises:
         UserError: there are too many runs.
     """
-    from quorumlab.sim_core.charts.gallery import render  # slow
+    from quorumlab.sim_core.findings.charts.gallery import render  # slow
 
     _expect_few_runs(ledger, (name,))
     experiment = find_experiment(ledger, name)

@@ -20,7 +20,6 @@ from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.built_in.adapter.model import NETWORK
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.built_in.engine.entries import METRIC_COUNTS, METRIC_VALUES
-from quorumlab.sim_core.folders.workspace import existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, OWN_COLUMNS
@@ -29,6 +28,7 @@ from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.system.folders.workspace import existing_workspace, read_ledger_settings
 
 MAX_CURVES = 12
 MAX_ROWS = 500_000

@@ -16,9 +16,9 @@ from pathlib import Path, PurePosixPath
 from pydantic import BaseModel, Field, ValidationError
 
 from quorumlab.sim_core.errors import DataError, FileWriteError
-from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.schema import Name
+from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.text.messages import shown
 
 FORMAT = 1

@@ -15,8 +15,8 @@ from quorumlab.flows.archive.container import PROJECT, WORKSPACE, is_allowed
 from quorumlab.flows.archive.needs import UNUSED, Needs
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.git import ignored_among
 from quorumlab.sim_core.versions.mentions import absolute

@@ -15,9 +15,9 @@ from quorumlab.flows.archive.names import Names
 from quorumlab.flows.archive.needs import Needs
 from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
-from quorumlab.sim_core.records.stored import TABLES, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import TABLES, descriptions, table_file
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents, Record, Use

@@ -19,9 +19,9 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
-from quorumlab.sim_core.records.checks import differing_tables
-from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.batch import RunError
+from quorumlab.sim_core.runs.records.checks import differing_tables
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series import decode_values

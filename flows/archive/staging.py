@@ -17,14 +17,14 @@ from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.flows.archive.settings import add_named_files, named_files, portable
 from quorumlab.flows.archive.tables import withheld_tables
-from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.copying import copy_experiments
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import MODELS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.versions.store import VersionStore
 
 

@@ -13,7 +13,7 @@ from quorumlab.flows.archive.names import Names
 from quorumlab.flows.archive.outputs import COPIED, RunFile
 from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
-from quorumlab.sim_core.records.stored import FINAL_AGENTS, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.small_files import StoredFile
 

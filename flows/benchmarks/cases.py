@@ -18,7 +18,7 @@ from quorumlab.flows.benchmarks.parts import (
 from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_module, run_program
 from quorumlab.flows.benchmarks.shapes import Shape, scaled, shapes
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import expect_known
 
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")

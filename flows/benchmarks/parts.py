@@ -10,10 +10,10 @@ import numpy as np
 
 from quorumlab.flows.benchmarks.samples import seconds_of
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.runs.batch import Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 
 FEATURES = 8
 

@@ -14,7 +14,7 @@ import pandas as pd
 from quorumlab.flows.benchmarks.measuring import Case
 from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.errors import DataError, UserError
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import csv_text, for_json
 
 REGRESSION = THRESHOLD

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 import psutil
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import shortened
 
 SETTINGS = ("PREFECT_", "MLFLOW_", "QUORUMLAB_")

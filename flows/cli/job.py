@@ -11,7 +11,7 @@ from quorumlab.flows.cli.application import app
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 
 
 @app.command(

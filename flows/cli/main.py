@@ -21,7 +21,7 @@ from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.flows.terminal.errors import show_error
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
-from quorumlab.sim_core.machine.operating_system import STOP_SIGNALS, expect_unix
+from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, expect_unix
 
 MODULES = (experiments, job, project, results, speed, services)
 """Importing them adds their commands."""

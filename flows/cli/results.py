@@ -12,7 +12,7 @@ from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.machine.operating_system import IS_UNIX, expect_unix
+from quorumlab.sim_core.system.machine.operating_system import IS_UNIX, expect_unix
 
 PANEL = "Results"
 
@@ -137,7 +137,7 @@ def compare(
     no_file = f"there is no file {experiments[0]}" if experiments else "no file is named"
     if any(is_table(name, workspace) for name in experiments):
         from quorumlab.flows.commands.compare_table import compare_table
-        from quorumlab.sim_core.analysis.tables.request import Request
+        from quorumlab.sim_core.tables.request import Request
 
         are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
         if len(experiments) > 1 and not all(are_files):
@@ -170,7 +170,9 @@ def compare(
         asked |= {"against": against, "needs_rows": bool(json_file or csv_file)}
         with opened(workspace) as (_, ledger):
             report, about = compare_stored(ledger, experiments, Console(highlight=False), **asked)
-    from quorumlab.sim_core.folders.workspace import write_whole  # not for --help: it is slow
+    from quorumlab.sim_core.system.folders.workspace import (
+        write_whole,  # not for --help: it is slow
+    )
 
     if json_file is not None:
         document = json.dumps(for_json({**about, **report.to_json()}), indent=2, allow_nan=False)

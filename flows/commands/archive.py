@@ -20,16 +20,16 @@ from quorumlab.flows.archive.staging import stage
 from quorumlab.flows.experiment import report_experiment
 from quorumlab.flows.stored_settings import stored_config
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import absolute

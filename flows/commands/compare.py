@@ -141,7 +141,7 @@ def compare_experiments(
         console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
     if html_file is not None:
-        from quorumlab.sim_core.charts.gallery import render
+        from quorumlab.sim_core.findings.charts.gallery import render
         from quorumlab.tasks.report.page import ReportData, write_report
 
         pictures = render(page.charts(partial(steps_in_parts, ledger)))

@@ -15,14 +15,14 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
-from quorumlab.sim_core.analysis.tables.request import ROW, Request
-from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.tables.layouts import SEEDS, named
+from quorumlab.sim_core.tables.request import ROW, Request
+from quorumlab.sim_core.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
@@ -106,7 +106,7 @@ def _write_page(
     from quorumlab.tasks.report.page import ReportData, write_report
 
     try:
-        from quorumlab.sim_core.charts.gallery import render
+        from quorumlab.sim_core.findings.charts.gallery import render
 
         pictures = render(found.charts(lambda _: ()))
     except ModuleNotFoundError:

@@ -19,10 +19,8 @@ from quorumlab.flows.slurm.submit import command_for
 from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
-from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
@@ -30,6 +28,8 @@ from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
 

@@ -18,8 +18,6 @@ from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.temporary import can_be_filled, filling_whole
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -28,9 +26,11 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, Experiment, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.records.stored import TABLES, descriptions
+from quorumlab.sim_core.runs.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.user_models.model_process.protocol import valid_json
 from quorumlab.sim_core.versions.written import note_own_files
 

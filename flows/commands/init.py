@@ -18,10 +18,10 @@ from quorumlab.flows.config.overrides import as_name, choose_model
 from quorumlab.flows.config.registered import registration
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.sim_core.user_models.binding import Trial

@@ -29,8 +29,6 @@ from quorumlab.sim_core.errors import (
     WorkspaceError,
 )
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
@@ -46,13 +44,15 @@ from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_registry import ABSENT
-from quorumlab.sim_core.records.checks import damaged_tables
-from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.records.checks import damaged_tables
+from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal, printable
 from quorumlab.sim_core.text.messages import once_in_full

@@ -24,10 +24,10 @@ from quorumlab.flows.speed.subjects import subjects_of
 from quorumlab.flows.terminal.activity import showing_activity
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed, UserError
-from quorumlab.sim_core.folders.workspace import open_workspace, write_whole
 from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.system.folders.workspace import open_workspace, write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.user_models.measuring.memory_profile import profile_memory
 from quorumlab.sim_core.user_models.model import EXTERNAL

@@ -38,7 +38,6 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     UserError,
 )
-from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.run_queries import (
     HAS_ENDED,
@@ -53,6 +52,7 @@ from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.workspace import existing_workspace
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.mlflow.messenger import end_left_runs
 

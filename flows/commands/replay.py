@@ -17,8 +17,6 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
@@ -29,13 +27,19 @@ from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.records.checks import damaged_tables, differing_columns, differing_tables
-from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.records.checks import (
+    damaged_tables,
+    differing_columns,
+    differing_tables,
+)
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering

@@ -21,13 +21,13 @@ from quorumlab.flows.archive.repeating import Agreement, Repetition, repeat, sam
 from quorumlab.flows.config.models import interpreter
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.temporary import can_be_filled, filling_whole
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of

@@ -26,9 +26,6 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
-from quorumlab.sim_core.folders.workspace import (
-    Workspace,
-)
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each_run, has_run
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
@@ -41,6 +38,9 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.folders.workspace import (
+    Workspace,
+)
 from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering

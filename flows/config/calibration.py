@@ -8,7 +8,7 @@ from pathlib import Path
 from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.system.folders.project import project_folder
 
 
 def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConfig:

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import MAX_COMMAND
-from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import without_logins
 
 OF_THE_MACHINE = (

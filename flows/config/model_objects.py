@@ -31,7 +31,7 @@ from quorumlab.flows.config.imported.sources import (
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.system.folders.project import project_folder
 
 GUARD = 'if __name__ == "__main__":'
 AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'

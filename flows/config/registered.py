@@ -25,12 +25,12 @@ from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments

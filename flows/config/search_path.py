@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.system.folders.project import project_folder
 
 CONF = Path(__file__).resolve().parents[2] / "conf"
 _named: ContextVar[tuple[Path | None, Path | None]] = ContextVar("named", default=(None, None))

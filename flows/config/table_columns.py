@@ -19,7 +19,7 @@ from quorumlab.sim_core.user_models.detection.seeds import SEED_NAMES, SET_PER_R
 if TYPE_CHECKING:
     import pandas as pd
 
-    from quorumlab.sim_core.analysis.tables.cells import Cells
+    from quorumlab.sim_core.tables.cells import Cells
 
 
 def known_keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
@@ -94,7 +94,7 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
     Raises:
         ConfigurationError: a cell is no such value, or its percent sign has two readings.
     """
-    from quorumlab.sim_core.analysis.tables.numbers import TRUTH, numbers_of
+    from quorumlab.sim_core.tables.numbers import TRUTH, numbers_of
 
     column: pd.Series[str] = cells.frame[name]
     is_number = isinstance(default, int | float) or (default is None and name in cells.numeric)
@@ -129,7 +129,7 @@ def _expect_shares(
     cells: Cells, name: str, key: str, default: Any, numbers: Sequence[float], source: str
 ) -> None:
     """Refuse percent signs if the key counts in percent: by its default, or else by its name."""
-    from quorumlab.sim_core.analysis.tables.numbers import percent_in
+    from quorumlab.sim_core.tables.numbers import percent_in
 
     pairs = zip(cells.frame[name], numbers, strict=True)
     if not (sizes := [abs(number) for cell, number in pairs if cell.endswith("%") and number]):
@@ -152,7 +152,7 @@ def reading_of(
     label: str | None = None,
 ) -> str:
     """Say how a table was read. `row` is what one of its rows is, and `label` the column that names them."""
-    from quorumlab.sim_core.analysis.tables.numbers import percent_in
+    from quorumlab.sim_core.tables.numbers import percent_in
 
     n = len(cells.frame)
     own = [name for name, key in keys.items() if key in (name, f"parameters.{name}")]

@@ -13,7 +13,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_table
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.tables.cells import Cells
+    from quorumlab.sim_core.tables.cells import Cells
 
 
 def cells_of_setting(
@@ -30,7 +30,7 @@ def cells_of_setting(
     Raises:
         ConfigurationError: it cannot be read, or has too many rows. `if_too_long` is the advice then.
     """
-    from quorumlab.sim_core.analysis.tables.sizes import TOO_LONG  # imports pandas
+    from quorumlab.sim_core.tables.sizes import TOO_LONG  # imports pandas
 
     try:
         return read_table(str(file), columns, file.parent, sheet, every_row=True, max_rows=max_rows)

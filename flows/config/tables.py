@@ -17,20 +17,20 @@ from quorumlab.sim_core.config.design import TableDesign
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import csv_lines
 from quorumlab.sim_core.text.messages import listed, shown
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.tables.cells import Cells
+    from quorumlab.sim_core.tables.cells import Cells
 
 LABELS = ("label", "scenario", "name", "point")
 COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
@@ -99,7 +99,7 @@ def _is_no_key(cells: Cells, name: str) -> bool:
 
 def _summaries(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
     """Return the rows that are no draws: they have a word, such as `Mean`, where the others have a number."""
-    from quorumlab.sim_core.analysis.tables.numbers import is_number  # imports pandas
+    from quorumlab.sim_core.tables.numbers import is_number  # imports pandas
 
     found = set[int]()
     for name in cells.names:

@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.flows.estimates.trial import Trial
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.retention import size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 
 MEASURABLE_BYTES = 256 * 1024
 """A ledger grows by pages, so copies of small runs are stored until it has grown by this much."""

@@ -40,8 +40,8 @@ from quorumlab.flows.notebook.draft import Draft
 from quorumlab.flows.notebook.lost_changes import LostChange, lost_changes
 from quorumlab.flows.notebook.set_up import SetUp
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.versions.fingerprints import OF_CELLS
 from quorumlab.sim_core.versions.freeze import FROM_CELLS

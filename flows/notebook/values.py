@@ -29,7 +29,7 @@ from quorumlab.flows.config.imported.sources import is_own
 from quorumlab.flows.notebook.cells import CannotCarry, Cells
 from quorumlab.flows.notebook.draft import Draft
 from quorumlab.flows.notebook.outline import outline
-from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.system.folders.project import project_folder
 
 MAX_READABLE = 1_000
 """Longer arrays and bytes are compressed."""

@@ -21,8 +21,8 @@ from quorumlab.flows.notebook.imported_script import ImportedScript
 from quorumlab.flows.notebook.lost_changes import lost_changes
 from quorumlab.flows.notebook.model_file import Choices, ModelFile, model_file
 from quorumlab.sim_core.errors import ConfigurationError, FileWriteError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.settings import name_of
 

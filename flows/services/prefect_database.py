@@ -11,9 +11,9 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.folders.database_templates import kept_template
-from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.database_templates import kept_template
+from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import write_whole
 
 LOG = logging.getLogger("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"

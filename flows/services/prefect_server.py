@@ -33,7 +33,7 @@ from quorumlab.flows.services.processes import (
     use_services,
 )
 from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.folders.database_templates import keep_as_template
+from quorumlab.sim_core.system.folders.database_templates import keep_as_template
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.child_process import ChildProcess
 

@@ -18,7 +18,7 @@ from typing import Any
 import psutil
 
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 
 HOST = "127.0.0.1"
 RECORD = "services.json"

@@ -17,7 +17,7 @@ from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import registered_models
 from quorumlab.flows.services.start_stop import POOL
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import describe_validation, expect_known
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 

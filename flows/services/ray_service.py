@@ -22,8 +22,12 @@ from pathlib import Path
 import psutil
 
 from quorumlab.flows.services.processes import HOST, STOP_SECONDS, write_secret
-from quorumlab.sim_core.folders.temporary import SHORT, TemporaryFolder
-from quorumlab.sim_core.machine.operating_system import MIB, usable_memory_mb, usable_processors
+from quorumlab.sim_core.system.folders.temporary import SHORT, TemporaryFolder
+from quorumlab.sim_core.system.machine.operating_system import (
+    MIB,
+    usable_memory_mb,
+    usable_processors,
+)
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
 from quorumlab.tasks.execution.ray_calls import first_line, job_named
 from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay

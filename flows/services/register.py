@@ -29,7 +29,7 @@ from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.plain_forms import simplify_forms
 from quorumlab.flows.services.project_deployments import project_deployments
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]

@@ -45,8 +45,8 @@ from quorumlab.flows.services.processes import (
 )
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
-from quorumlab.sim_core.folders.host_lock import locked_for_this_host
-from quorumlab.sim_core.folders.workspace import Workspace, open_workspace
+from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
+from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.execution.shared_ray import (
     RAY_LOGIN_FILE,

@@ -18,9 +18,9 @@ import msgspec
 from quorumlab.flows.slurm import client
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, WorkspaceError
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.workspace import write_whole
 
 
 @dataclass(frozen=True)

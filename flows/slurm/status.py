@@ -13,11 +13,11 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.jobs import Job, JobProgress, jobs_of
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.folders.host_lock import mark_of_other_host
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.snapshot import snapshot_to_read
 from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
 
 HAS_ENDED = {"FORGOTTEN": "has ended", "FAILED": "has failed", "CANCELLED": "was cancelled"}

@@ -11,7 +11,6 @@ from typing import Any
 from quorumlab.flows.config.overrides import quoted
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import first_plan
@@ -19,6 +18,7 @@ from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
 from quorumlab.sim_core.user_models.earlier import Commit, Earlier, Stored, composing_with
 from quorumlab.sim_core.user_models.frozen import moved_program

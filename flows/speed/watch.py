@@ -31,12 +31,12 @@ from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, UserError
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.measuring.subject import Subject

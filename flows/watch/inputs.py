@@ -10,9 +10,9 @@ from pathlib import Path
 
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.mentions import absolute

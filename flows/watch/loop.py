@@ -28,9 +28,9 @@ from quorumlab.sim_core.errors import (
     UserError,
 )
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.model import External, ExternalSettings

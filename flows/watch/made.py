@@ -13,10 +13,10 @@ from quorumlab.flows.commands.delete import delete_parts
 from quorumlab.flows.services.prefect_server import expect_server, logged_in
 from quorumlab.flows.terminal.findings import show_warning
 from quorumlab.sim_core.errors import QuorumlabError, ServiceUnavailable
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.sim_core.versions.store import VersionStore
 

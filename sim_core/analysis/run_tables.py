@@ -16,8 +16,8 @@ import pyarrow.parquet as pq
 from quorumlab.sim_core.analysis.frames import runs_frame
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import UserError, WorkspaceError
-from quorumlab.sim_core.records.schemas import common_schema, conformed
-from quorumlab.sim_core.records.stored import (
+from quorumlab.sim_core.runs.records.schemas import common_schema, conformed
+from quorumlab.sim_core.runs.records.stored import (
     EMPTY,
     FINAL_AGENTS,
     Description,

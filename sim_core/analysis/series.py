@@ -32,7 +32,7 @@ from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.records.stored import LAST_COLLECTED, descriptions
+from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED, descriptions
 from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known

@@ -14,8 +14,8 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE, swept_settings, without_settings
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.folders.workspace import writing_whole
 from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.sim_core.system.folders.workspace import writing_whole
 
 
 def write_steps(

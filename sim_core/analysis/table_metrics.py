@@ -27,7 +27,7 @@ from quorumlab.sim_core.metrics.expressions import (
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import PREFIX
 from quorumlab.sim_core.model_interface.simulation import Metrics
-from quorumlab.sim_core.records.stored import FINAL_AGENTS
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 

@@ -17,7 +17,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 if TYPE_CHECKING:  # it is slow to import
     import altair as alt
 
-    from quorumlab.sim_core.charts.views import Views
+    from quorumlab.sim_core.findings.charts.views import Views
 
 Section = tuple[str, Mapping[str, "alt.TopLevelMixin"]]
 """A title, and Vega-Lite charts by name. They hold data, and are not drawn yet."""

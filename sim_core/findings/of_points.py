@@ -46,7 +46,7 @@ from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # they need `quorumlab[all]`
-    from quorumlab.sim_core.charts.views import Views
+    from quorumlab.sim_core.findings.charts.views import Views
     from quorumlab.sim_core.ledger.store import Ledger
 
 MAX_STATEMENTS, MAX_LEADING = 12, 4
@@ -120,12 +120,12 @@ def findings_of_points(
 
     @cache
     def views() -> Views:
-        from quorumlab.sim_core.charts.views import Views  # slow
+        from quorumlab.sim_core.findings.charts.views import Views  # slow
 
         return Views(layout, records, sweep)
 
     def charts(steps_of: StepsOf) -> Iterator[Section]:
-        from quorumlab.sim_core.charts.gallery import sections  # slow
+        from quorumlab.sim_core.findings.charts.gallery import sections  # slow
 
         return sections(points, records, report, steps_of, time or TimeConfig(), views())
 

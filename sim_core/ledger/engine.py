@@ -27,7 +27,6 @@ from quorumlab.sim_core.errors import (
     LedgerUnreadable,
     WorkspaceError,
 )
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.row_checks import read_json
@@ -41,7 +40,8 @@ from quorumlab.sim_core.ledger.sqlite_files import (
     read_only_options,
 )
 from quorumlab.sim_core.ledger.tables import HEAD
-from quorumlab.sim_core.machine.operating_system import is_on_network
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.operating_system import is_on_network
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 from quorumlab.sim_core.text.messages import shortened
 

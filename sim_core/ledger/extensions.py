@@ -8,7 +8,6 @@ from typing import Any
 
 from sqlalchemy import Connection, Table, delete, exists, insert, literal, select, update
 
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.attempts import lock_pointers
 from quorumlab.sim_core.ledger.row_checks import checked_experiment
 from quorumlab.sim_core.ledger.store import Ledger
@@ -21,6 +20,7 @@ from quorumlab.sim_core.ledger.tables import (
     Experiment,
 )
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
+from quorumlab.sim_core.system.folders.workspace import Workspace
 
 MAX_NAME = 64
 Tables = tuple[Table, Table]

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.system.folders.workspace import write_whole
 
 
 def note_flow_run(ledger: Ledger, name: str, experiment: Experiment) -> None:

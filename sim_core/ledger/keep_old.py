@@ -8,13 +8,13 @@ from itertools import count
 from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.errors import ExperimentConflict, FileWriteError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.extensions import EARLIER, MAX_NAME, PRESENT, copy_rows, delete_rows
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENTS, Experiment
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.workspace import Workspace
 
 FORMER_NAME = "former_name"
 """Key in the environment of a kept experiment. MLflow learns of the new name at the next publication."""

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, exists, select
 from quorumlab.sim_core.ledger.attempts import lock_pointers
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import LINK_TABLES, RUNS, SUMMARIES
-from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles, stored_files
 
 

@@ -8,8 +8,8 @@ from contextlib import closing, contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 
-from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
+from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 
 _IS_ENOUGH: ContextVar[bool] = ContextVar("snapshot_is_enough", default=False)
 

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from quorumlab.sim_core.folders.host_lock import lock_for_this_host
-from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.machine.operating_system import is_on_network
+from quorumlab.sim_core.system.folders.host_lock import lock_for_this_host
+from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.operating_system import is_on_network
 
 
 class OnOneHost(sqlite3.Connection):

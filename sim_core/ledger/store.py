@@ -36,10 +36,10 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import execute_many
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.runs.checkpoints import Begun, CheckpointFolder, Stored
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 
 ADVANCE_RUN = """
     UPDATE run SET state = ?, steps = ?, head = ?, wall_seconds = ?, cpu_seconds = ?,

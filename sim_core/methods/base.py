@@ -17,11 +17,11 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shortened
 

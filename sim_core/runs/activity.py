@@ -12,8 +12,8 @@ from pathlib import Path
 import msgspec
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.durations import in_units
 
 STACK_SECONDS = 30.0

@@ -18,7 +18,6 @@ from itertools import chain
 from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
-from quorumlab.sim_core.machine.operating_system import peak_rss_mb
 from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead, OwnEntries, Sizing
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
@@ -38,6 +37,7 @@ from quorumlab.sim_core.runs.simulate import (
 )
 from quorumlab.sim_core.runs.watch import Heartbeat, Watch, WatchedRuns
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb
 
 
 @dataclass(frozen=True)

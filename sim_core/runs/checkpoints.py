@@ -25,7 +25,6 @@ import zstandard
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import CheckpointMismatch, FileWriteError
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import ALLOWED_DTYPES, Arrays
@@ -36,6 +35,7 @@ from quorumlab.sim_core.runs.large_states import (
     StoredParts,
     read_parts,
 )
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5

@@ -14,12 +14,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
-from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.checkpoints import Begun, next_step
 from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 
 KEY_FILE = "QUORUMLAB_CHECKPOINT_KEY_FILE"
 SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16

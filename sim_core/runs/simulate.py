@@ -10,8 +10,6 @@ from typing import Any
 
 from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
-from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.machine.operating_system import peak_rss_mb, resident_mb
 from quorumlab.sim_core.model_interface.capabilities import Branching, OwnEntries
 from quorumlab.sim_core.model_interface.entries import Entries
 from quorumlab.sim_core.model_interface.model import Model
@@ -31,6 +29,8 @@ from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb, resident_mb
 
 
 @dataclass(frozen=True)

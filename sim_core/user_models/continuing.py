@@ -8,13 +8,13 @@ from itertools import islice
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.run_queries import LACKS_RESULT, has_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.reuse import changed_inputs
 from quorumlab.sim_core.user_models.variables import HydraSection
 from quorumlab.sim_core.versions.checkout import outdated

@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.sim_core.folders.workspace import Workspace
-from quorumlab.sim_core.machine.forked import can_fork
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.forked import can_fork
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.earlier import EARLIER
 from quorumlab.sim_core.user_models.host import Host

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
+from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.editing import EditedFiles

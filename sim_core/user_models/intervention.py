@@ -15,11 +15,11 @@ from typing import Any
 
 from quorumlab.sim_core.config.factors import flat_factors
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.warm_ups import CHANGE_STEP, INTERVENTION
 from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.schema import copied
+from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import Values

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 READERS = "readers"

@@ -11,11 +11,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.folders.temporary import remove
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
-from quorumlab.sim_core.records.stored import table_file
+from quorumlab.sim_core.runs.records.stored import table_file
+from quorumlab.sim_core.system.folders.temporary import remove
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
@@ -66,7 +66,7 @@ class Collected:
         self, records: Mapping[str, Any], replicate: int, aside: Path
     ) -> dict[str, Any]:
         """Add a Parquet file for each of the run's tables, and return what the ledger keeps of them."""
-        from quorumlab.sim_core.records import arrow  # PyArrow is slow to import
+        from quorumlab.sim_core.runs.records import arrow  # PyArrow is slow to import
 
         described = {}
         for name, encoded in records.items():

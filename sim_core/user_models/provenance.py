@@ -13,7 +13,7 @@ from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_stream
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
-from quorumlab.sim_core.records.checks import lost_tables
+from quorumlab.sim_core.runs.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.misread import may_be_misread

@@ -12,10 +12,10 @@ from pathlib import Path
 import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values

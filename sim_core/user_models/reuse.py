@@ -9,11 +9,11 @@ from typing import Any
 
 from sqlalchemy import Text, cast, select
 
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, Experiment
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.settings import name_of
 from quorumlab.sim_core.user_models.stored_use import (
     CODE,

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO
 
-from quorumlab.sim_core.machine.forked import ForkedProcess
+from quorumlab.sim_core.system.machine.forked import ForkedProcess
 from quorumlab.sim_core.user_models.model_process.fork_server import short_address
 from quorumlab.sim_core.user_models.model_process.libraries import COPY
 

@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
 
 from quorumlab.sim_core.errors import CheckpointMismatch
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.signatures import verified
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.resuming import Saved
 from quorumlab.sim_core.versions.use import Contents, Record
 

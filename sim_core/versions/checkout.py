@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.folders.temporary import remove
+from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.versions.copies import new_folder
 from quorumlab.sim_core.versions.fingerprints import fingerprint, reading, sha256_of
 from quorumlab.sim_core.versions.layout import BYTECODE

@@ -6,8 +6,8 @@ import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.manifest import Opened

@@ -10,8 +10,12 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
-from quorumlab.sim_core.folders.temporary import LockedFolder, is_abandoned, remove_if_abandoned
-from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.system.folders.temporary import (
+    LockedFolder,
+    is_abandoned,
+    remove_if_abandoned,
+)
+from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.text.escaping import for_file
 
 

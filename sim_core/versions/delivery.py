@@ -14,8 +14,8 @@ from functools import cache, partial
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, Output, Outputs
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.databases import database_of, is_open_database, unclosed_databases

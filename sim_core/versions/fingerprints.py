@@ -17,9 +17,9 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO, cast
 
-from quorumlab.sim_core.folders.user_folders import private_folder
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.hashing import content_hash, meaning, sha256_of_streams
+from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 
 MISSING = "missing"
 TOO_MANY = "too many files"

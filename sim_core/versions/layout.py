@@ -7,7 +7,7 @@ import stat
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
-from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, is_of_a_tool
 from quorumlab.sim_core.versions.mentions import is_system
 from quorumlab.sim_core.versions.version import Entry, Kind

@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.outputs import Output, Outputs
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY
 
 

@@ -13,8 +13,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.hashing import sha256_of_streams
-from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.model_interface.outputs import Output
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
 from quorumlab.sim_core.versions.pending import DeliveryRecord

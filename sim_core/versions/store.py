@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.versions.version import Version, differences
 
 SHIPPED = "QUORUMLAB_VERSIONS"

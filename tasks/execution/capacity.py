@@ -6,13 +6,13 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.machine.operating_system import (
-    usable_memory_mb,
-    usable_processors,
-)
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.machine.operating_system import (
+    usable_memory_mb,
+    usable_processors,
+)
 
 MAX_ESTIMATES = 8
 """Memory is estimated for this many of the largest configurations."""

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExecutorStartError
-from quorumlab.sim_core.machine.operating_system import usable_memory_mb, usable_processors
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb, usable_processors
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.inline_executor import InlineExecutor
 from quorumlab.tasks.execution.late_ray import LateRay

@@ -16,8 +16,8 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget

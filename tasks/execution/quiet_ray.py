@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.folders.user_folders import private_folder
-from quorumlab.sim_core.machine.operating_system import MAX_SOCKET_PATH
+from quorumlab.sim_core.system.folders.user_folders import private_folder
+from quorumlab.sim_core.system.machine.operating_system import MAX_SOCKET_PATH
 
 MAX_TMPDIR = MAX_SOCKET_PATH - 68
 """Ray adds up to 68 bytes for the paths of its sockets."""

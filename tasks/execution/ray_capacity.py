@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.system.machine.operating_system import MIB
 
 GROWTH_SECONDS = 1_800.0
 """Default time to wait for a cluster that may grow."""

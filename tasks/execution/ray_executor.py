@@ -16,12 +16,12 @@ from typing import Any
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import Interrupted, ServiceLost, WorkerDied
-from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.system.machine.operating_system import MIB
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.execution.quiet_ray import messages_to

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceLost
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets
 from quorumlab.tasks.execution.ray_calls import Options, Result

@@ -12,10 +12,10 @@ from pathlib import Path
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.config.experiment import NO_RAY_CLIENT
 from quorumlab.sim_core.errors import ExecutorStartError, RayUnreachable, UserError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
-from quorumlab.sim_core.machine.operating_system import MIB, usable_processors
-from quorumlab.sim_core.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.operating_system import MIB, usable_processors
+from quorumlab.sim_core.system.machine.worker_environment import WORKER_ENVIRONMENT
 from quorumlab.tasks.execution.command_environment import for_a_cluster, for_this_machine
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head, token_file
 from quorumlab.tasks.execution.ray_calls import first_line

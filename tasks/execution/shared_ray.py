@@ -10,8 +10,8 @@ from pathlib import Path
 import psutil
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.machine.operating_system import boot_id
+from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.system.machine.operating_system import boot_id
 
 RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}

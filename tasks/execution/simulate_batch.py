@@ -23,7 +23,6 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.model_interface.evidence import Evidence
@@ -35,6 +34,7 @@ from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor

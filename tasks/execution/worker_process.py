@@ -17,8 +17,8 @@ import traceback
 from multiprocessing.connection import Connection
 from typing import Any
 
-from quorumlab.sim_core.machine.worker_environment import tune_allocator
 from quorumlab.sim_core.model_interface.capabilities import Placement
+from quorumlab.sim_core.system.machine.worker_environment import tune_allocator
 from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import open_log

@@ -16,13 +16,13 @@ from enum import Enum, auto
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.history.growth import Growth, has_results
 
 

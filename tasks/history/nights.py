@@ -20,12 +20,12 @@ from quorumlab.sim_core.analysis.regression import is_worse
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.history.changes import Changes, changes_since
 from quorumlab.tasks.history.night_verdict import FILE

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from textwrap import wrap
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.mlflow.client import search_runs
 from quorumlab.tasks.mlflow.creation import OWN_RUN
 from quorumlab.tasks.mlflow.names import RESULT

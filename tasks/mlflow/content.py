@@ -19,13 +19,13 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.text.messages import shortened, without_logins
 from quorumlab.tasks.mlflow.creation import OWN_RUN

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import unquote, urlsplit
 
-from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 
 if TYPE_CHECKING:  # importing it takes seconds
     from mlflow import MlflowClient

@@ -12,10 +12,10 @@ from pathlib import Path
 from urllib.parse import unquote
 
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
-from quorumlab.sim_core.folders.host_lock import mark_of_other_host
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.sqlite_files import choose_journal, connect_read_only, copy_database
+from quorumlab.sim_core.system.folders.database_templates import keep_as_template, kept_template
+from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 
 DATABASE, FILES = "mlflow.db", "mlartifacts"
 TEMPLATE = Path(sys.prefix) / DATABASE

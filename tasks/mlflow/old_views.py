@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.folders.workspace_identity import MARK
+from quorumlab.sim_core.system.folders.workspace_identity import MARK
 from quorumlab.tasks.mlflow.additions import NOTE
 from quorumlab.tasks.mlflow.groups import runs_filter
 from quorumlab.tasks.mlflow.owner import Owner

@@ -18,8 +18,8 @@ from pydantic import BaseModel
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, WorkspaceError
-from quorumlab.sim_core.folders.workspace_identity import provide_identity
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.system.folders.workspace_identity import provide_identity
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.mlflow.client import tracking_address
 

@@ -24,12 +24,12 @@ from urllib.parse import unquote, urlsplit
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
-from quorumlab.sim_core.folders.result_folder import DATA_DOCS
-from quorumlab.sim_core.folders.temporary import HIDDEN
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.records.stored import TABLES
+from quorumlab.sim_core.runs.records.stored import TABLES
+from quorumlab.sim_core.system.folders.result_folder import DATA_DOCS
+from quorumlab.sim_core.system.folders.temporary import HIDDEN
 from quorumlab.tasks.mlflow.additions import (
     NAME,
     PARENT,

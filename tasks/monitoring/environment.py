@@ -12,7 +12,7 @@ from typing import Any
 
 import psutil
 
-from quorumlab.sim_core.machine.operating_system import (
+from quorumlab.sim_core.system.machine.operating_system import (
     processor_name,
 )
 

@@ -21,11 +21,11 @@ from pathlib import Path
 
 from quorumlab.sim_core.config import ProfileKind
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import Watch
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.tasks.monitoring.logs import logged
 
 LIBRARIES: dict[ProfileKind, str] = {"time": "pyinstrument", "memory": "memray"}

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 import psutil
 
-from quorumlab.sim_core.machine.operating_system import allowed_processors, memory_use
+from quorumlab.sim_core.system.machine.operating_system import allowed_processors, memory_use
 from quorumlab.tasks.monitoring.issues import Issue
 
 if TYPE_CHECKING:

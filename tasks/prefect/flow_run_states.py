@@ -23,7 +23,11 @@ from prefect.context import FlowRunContext
 from prefect.exceptions import ObjectNotFound
 from prefect.states import AwaitingRetry, Cancelled, Completed, Crashed, Failed
 
-from quorumlab.sim_core.folders.workspace_identity import MARK, provide_identity, read_identity
+from quorumlab.sim_core.system.folders.workspace_identity import (
+    MARK,
+    provide_identity,
+    read_identity,
+)
 
 FLOW = "experiment"
 FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "canary"]

@@ -14,11 +14,11 @@ import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import Part, RunTables, table_names
-from quorumlab.sim_core.folders.result_folder import ResultFolder
-from quorumlab.sim_core.folders.workspace import link_whole, write_whole, writing_whole
-from quorumlab.sim_core.records.arrow import as_parquet
-from quorumlab.sim_core.records.stored import TABLES, table_file
+from quorumlab.sim_core.runs.records.arrow import as_parquet
+from quorumlab.sim_core.runs.records.stored import TABLES, table_file
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.sim_core.system.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.text.escaping import for_file
 
 MAX_KEYS, MAX_NAME_BYTES = 6, 120

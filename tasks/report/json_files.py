@@ -24,8 +24,8 @@ from typing import Any, BinaryIO
 
 import msgspec
 
-from quorumlab.sim_core.folders.workspace import writing_whole
 from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
+from quorumlab.sim_core.system.folders.workspace import writing_whole
 from quorumlab.sim_core.text.escaping import for_json
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 

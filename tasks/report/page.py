@@ -22,20 +22,20 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.charts.browser import vega_script
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.charts.browser import vega_script
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
 
 if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
     from jinja2 import Template
 
-    from quorumlab.sim_core.charts.gallery import Gallery
+    from quorumlab.sim_core.findings.charts.gallery import Gallery
     from quorumlab.sim_core.ledger.tables import Experiment
 
 MAX_SENTENCES = 12
@@ -104,7 +104,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     first_runs = list({record.label: record for record in subject.records}.values())
     style = (FOLDER / "report.css").read_text("utf-8")
     if pictures:
-        from quorumlab.sim_core.charts.theme import dark_style
+        from quorumlab.sim_core.findings.charts.theme import dark_style
 
         style += dark_style()
     sections = {title: list(charts) for title, charts in pictures.items()}

@@ -7,7 +7,7 @@ from itertools import chain, product
 from pathlib import Path
 
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.tasks.report.methods import Methods

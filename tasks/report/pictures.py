@@ -13,18 +13,18 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.charts.drawing import start_engine
-from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.findings.charts.drawing import start_engine
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.prepared_pool import PreparedPool
 
 if TYPE_CHECKING:  # they import Altair, which is slow
-    from quorumlab.sim_core.charts.gallery import Gallery, Section
-    from quorumlab.sim_core.charts.theme import Drawing, Picture
+    from quorumlab.sim_core.findings.charts.gallery import Gallery, Section
+    from quorumlab.sim_core.findings.charts.theme import Drawing, Picture
 
 
 def prepare_drawing() -> None:
     """Do what the first picture of a process would wait for."""
-    import_module("quorumlab.sim_core.charts.theme")
+    import_module("quorumlab.sim_core.findings.charts.theme")
     start_engine()
 
 
@@ -36,7 +36,7 @@ def write_pictures(
     sections: Iterable[Section], folder: Path, origin: str
 ) -> tuple[Gallery, list[Path]]:
     """Write each chart as SVG, PNG and PDF. Return the pictures by their section, and the files."""
-    from quorumlab.sim_core.charts.gallery import drawings
+    from quorumlab.sim_core.findings.charts.gallery import drawings
 
     gallery: Gallery = {}
     files: list[Path] = []

@@ -24,7 +24,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
-from quorumlab.sim_core.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
+from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.small_files import StoredFile
 

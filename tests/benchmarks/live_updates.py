@@ -15,7 +15,7 @@ from contextlib import closing
 from pathlib import Path
 from statistics import median
 
-from quorumlab.sim_core.machine.operating_system import usable_processors
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 
 MODEL = """
 import time

@@ -20,7 +20,7 @@ import numpy as np
 import pandas as pd
 import psutil
 
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 
 MODEL = """
 import random

@@ -74,7 +74,7 @@ from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.metrics.outcomes import Outcome
-from quorumlab.sim_core.records.stored import LAST_COLLECTED
+from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.text.messages import expect_known
 
 COPIES = Caution(

@@ -116,7 +116,7 @@ files:
 
   traffic/synthetic.py: aacf87a92f49ac068bc145e27f279f8b
 
-  traffic/tables.py: 6d8688998f5d4ecc6f05123d601fa526
+  traffic/tables.py: 6b1ff33e45106384f36b8adb6704bb20
 
   traffic/user_table.py: dc8a318e08e868079f6d4500f49da6ab
 

@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.tables import (
     LedgerModel,
     all_tables,
 )
-from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.system.machine.fault_points import fault_point
 
 LOG = logging.getLogger("quorumlab.ledger")
 RELEASED = (4, 7, 8, 9, HEAD)

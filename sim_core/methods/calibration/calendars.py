@@ -9,10 +9,10 @@ from datetime import date
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.dates import MONTHS, YEARS
-from quorumlab.sim_core.analysis.tables.numbers import is_missing
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.names import simple
+from quorumlab.sim_core.tables.dates import MONTHS, YEARS
+from quorumlab.sim_core.tables.numbers import is_missing
 
 UNITS = {
     "week": r"(epi|iso|mmwr|year)?weeks?(num|number|no|nr|ofyear)?|wk|\w*woche|kw|semaine|semana",

@@ -11,9 +11,9 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.charts.gallery import Section
-from quorumlab.sim_core.charts.theme import BLUE, GREY, INK
 from quorumlab.sim_core.config.factors import Factor, values_at
+from quorumlab.sim_core.findings.charts.gallery import Section
+from quorumlab.sim_core.findings.charts.theme import BLUE, GREY, INK
 from quorumlab.sim_core.methods.calibration.findings import Calibration, Estimate, short
 
 MAX_SERIES, MAX_ROWS, MAX_PARAMETERS, MAX_PAIRS, MAX_DOTS, N_BINS = 6, 20, 16, 6, 600, 30

@@ -9,9 +9,6 @@ from dataclasses import dataclass, replace
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.dates import are_dates, dates_of
-from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.methods.calibration.calendars import (
@@ -23,6 +20,9 @@ from quorumlab.sim_core.methods.calibration.calendars import (
     unit_of,
 )
 from quorumlab.sim_core.methods.calibration.names import column_of
+from quorumlab.sim_core.tables.cells import Cells
+from quorumlab.sim_core.tables.dates import are_dates, dates_of
+from quorumlab.sim_core.tables.numbers import numbers_of
 from quorumlab.sim_core.text.messages import listed
 
 NAMES = ("time", "t", "date", "tick", "hour", "day", "week", "month", "year", "generation")

@@ -7,14 +7,6 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.numbers import (
-    decimal_signs,
-    is_number,
-    numbers_of,
-    percent_in,
-)
-from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation, Observed
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
@@ -30,6 +22,14 @@ from quorumlab.sim_core.methods.calibration.rows import (
     with_a_row_per_time,
 )
 from quorumlab.sim_core.methods.calibration.times import Times, times_of
+from quorumlab.sim_core.tables.cells import Cells
+from quorumlab.sim_core.tables.numbers import (
+    decimal_signs,
+    is_number,
+    numbers_of,
+    percent_in,
+)
+from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.text.doubts import Doubt, merged
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 

@@ -7,7 +7,7 @@ import shlex
 import unicodedata
 from collections.abc import Mapping, Sequence
 
-from quorumlab.sim_core.analysis.tables.cells import Cells
+from quorumlab.sim_core.tables.cells import Cells
 
 
 def simple(name: str) -> str:

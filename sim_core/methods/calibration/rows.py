@@ -11,14 +11,14 @@ from dataclasses import dataclass, replace
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables import layouts
-from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.dates import MONTHS, are_dates
-from quorumlab.sim_core.analysis.tables.numbers import TOTAL, canonical
 from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.calendars import unit_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
+from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.cells import Cells
+from quorumlab.sim_core.tables.dates import MONTHS, are_dates
+from quorumlab.sim_core.tables.numbers import TOTAL, canonical
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 

@@ -7,7 +7,7 @@ from typing import Any
 import altair as alt
 import pandas as pd
 
-from quorumlab.sim_core.charts.theme import (
+from quorumlab.sim_core.findings.charts.theme import (
     BLUE,
     GREEN,
     GREY,

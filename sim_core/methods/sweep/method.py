@@ -33,7 +33,7 @@ from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
 
 MAX_COMPARISONS = 2_000
@@ -206,7 +206,7 @@ class SweepMethod(Method):
 
 def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterator[Section]:
     """Yield the charts of a sampled design, whose points are known by their values alone."""
-    from quorumlab.sim_core.charts.factors import factor_charts  # slow
+    from quorumlab.sim_core.findings.charts.factors import factor_charts  # slow
 
     if found.views is not None:
         sweep = found.comparison.sweep if found.comparison else None
@@ -214,7 +214,7 @@ def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterat
 
 
 def _with_agents(charts: Charts, so_far: History, steps_of: StepsOf) -> Iterator[Section]:
-    from quorumlab.sim_core.charts.agents import agent_charts  # slow
+    from quorumlab.sim_core.findings.charts.agents import agent_charts  # slow
 
     yield from charts(steps_of)
     yield "Agents", agent_charts(so_far.ledger.workspace, so_far.records)

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.records.stored import descriptions
+from quorumlab.sim_core.runs.records.stored import descriptions
 
 ROUNDING = 1e-9
 """Values whose relative difference is smaller may differ only in the order of their sums."""

@@ -10,7 +10,7 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
-from quorumlab.sim_core.records.stored import FINAL_AGENTS
+from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.user_models.model_process.reading.agent_tables import LAST_ONLY
 from quorumlab.sim_core.user_models.model_process.reading.kept_tables import MAX_BYTES
 from quorumlab.sim_core.user_models.pool import described, host_of
@@ -71,7 +71,10 @@ def _bytes_of(encoded: Mapping[str, Any]) -> tuple[float, float, float]:
 
     In a table without steps, all rows count as one collection.
     """
-    from quorumlab.sim_core.records.arrow import as_parquet, table_of  # PyArrow is slow to import
+    from quorumlab.sim_core.runs.records.arrow import (  # PyArrow is slow to import
+        as_parquet,
+        table_of,
+    )
 
     table = table_of(encoded["columns"], 0)
     n_last = len(table)

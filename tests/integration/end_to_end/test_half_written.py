@@ -9,8 +9,8 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.folders.temporary import HIDDEN, TemporaryFolder
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
+from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import QUICK, call, own_environment
 from tests.support.commands.program import Program
 from tests.support.commands.projects import shared_project

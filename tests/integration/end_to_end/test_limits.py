@@ -93,7 +93,7 @@ def equal_values() -> bytes:
 def stray_cell() -> bytes:
     """Return a small table with a value in the last cell of its sheet."""
     stray = b'<row r="1048576"><c r="XFD1048576"><v>1</v></c></row></sheetData>'
-    file, source = io.BytesIO(), ROOT / "tests/unit/sim_core/analysis/tables/files/results.xlsx"
+    file, source = io.BytesIO(), ROOT / "tests/unit/sim_core/tables/files/results.xlsx"
     with ZipFile(source) as old, ZipFile(file, "w") as new:
         for name in old.namelist():
             new.writestr(name, old.read(name).replace(b"</sheetData>", stray))

@@ -46,10 +46,10 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.ray_executor import RayExecutor
 from quorumlab.tasks.execution.ray_start import invent_token

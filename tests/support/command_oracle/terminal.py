@@ -13,7 +13,7 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.sim_core.user_models import pool
 from tests.support.commands.inline import Done, call
 from tests.support.faults.fault_points import VARIABLE

@@ -16,7 +16,7 @@ from textwrap import dedent
 from typing import NamedTuple
 
 import quorumlab
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt
 from tests.support.model_oracle.cases import seed_of

@@ -17,7 +17,7 @@ from unittest.mock import patch
 
 import quorumlab
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import QUICK, Done, call
 from tests.support.faults.fault_points import VARIABLE
 from tests.support.model_oracle.sources import SAW, model_argument

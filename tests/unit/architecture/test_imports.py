@@ -9,7 +9,7 @@ from quorumlab.sim_core.built_in.adapter.identity import FOLDER
 from quorumlab.sim_core.built_in.adapter.pin import file_hashes
 
 SHARED = {"compat", "compat.plugins", "errors", "hashing", "schema", "text.messages"}
-SHARED |= {"model_interface.entries", "model_interface.simulation", "folders.temporary"}
+SHARED |= {"model_interface.entries", "model_interface.simulation", "system.folders.temporary"}
 """Modules that the network may import besides its own: none of them computes a result."""
 OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics"}
 OF_SIMULATION |= {"RemoteObject", "digest_records"}

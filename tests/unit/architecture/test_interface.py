@@ -6,7 +6,14 @@ import re
 from quorumlab import Model
 from tests.support.docs.pages import README, ROOT
 
-ENGINE = ("tasks", "sim_core/analysis", "sim_core/runs", "sim_core/ledger", "sim_core/text")
+ENGINE = (
+    "tasks",
+    "sim_core/analysis",
+    "sim_core/tables",
+    "sim_core/runs",
+    "sim_core/ledger",
+    "sim_core/text",
+)
 OF_MODELS = {"network", "intervention", "adversary", "detector", "traffic", "plugins"}
 OF_MODELS |= {"external", "program", "frozen", "binding", "seeding", "corrections", "extendable"}
 PUBLIC = {"", ".capabilities", ".mesa", ".network", ".stages"}

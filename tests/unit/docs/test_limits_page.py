@@ -8,7 +8,6 @@ from typing import Any
 from quorumlab.flows.archive import container
 from quorumlab.flows.config import overrides, sweeps
 from quorumlab.sim_core.analysis import designs
-from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.built_in.adapter import dry_run, model
 from quorumlab.sim_core.built_in.engine.settings import SimulationConfig
 from quorumlab.sim_core.built_in.engine.settings.traffic import TableTraffic
@@ -19,6 +18,7 @@ from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.runs import run_row
+from quorumlab.sim_core.tables import cells, formats, sizes
 from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.user_models.model_process import protocol
 from quorumlab.sim_core.user_models.model_process.checkpoints import state_file

@@ -13,8 +13,8 @@ from rich.console import Console
 import quorumlab
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.charts.theme import render_chart
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.tasks.prefect.artifacts import inline_figure

@@ -26,8 +26,8 @@ from quorumlab.dashboard.queries import (
     run_table,
 )
 from quorumlab.sim_core.errors import LedgerFailed, UserError
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.sampling import read_resources
 from tests.unit.flows.conftest import PAGES, REPLICATES, Show
 

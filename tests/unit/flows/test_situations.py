@@ -19,9 +19,9 @@ from sqlalchemy.exc import OperationalError
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.environment import correct_inherited_settings
-from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.system.folders.user_folders import private_folder
 from tests.support.commands.inline import Done, call
 
 TINY = ("profile=edge", "simulation={nodes: 6, steps: 2}", "experiment.replicates=1")

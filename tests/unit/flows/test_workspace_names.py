@@ -12,7 +12,7 @@ from quorumlab.flows import api, deployed
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.model import NetworkExperiment
 from quorumlab.sim_core.errors import WorkspaceError
-from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 
 NAMES = (
     "Masterarbeit (neu)", "josé", "R&D #2", "a,b", "it's", "a=b", "drug_target_screen", "100%41", "[x] {y: 1}", "$HOME", "null",

@@ -23,7 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 from quorumlab.sim_core.text.delimited import (
     FALLBACK_ENCODING,
     SEPARATORS,

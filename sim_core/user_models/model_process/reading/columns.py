@@ -1,6 +1,6 @@
 """Encode the values of a table's column for the engine, with Python's own library alone.
 
-A column has a `type`, its length `n`, and buffers in Base64 as Arrow lays them out. `sim_core/records/
+A column has a `type`, its length `n`, and buffers in Base64 as Arrow lays them out. `sim_core/runs/records/
 arrow.py` reads it.
 """
 

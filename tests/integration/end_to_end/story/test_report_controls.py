@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from playwright.sync_api import expect
 
-from quorumlab.sim_core.charts.gallery import render
-from quorumlab.sim_core.charts.views import View
+from quorumlab.sim_core.findings.charts.gallery import render
+from quorumlab.sim_core.findings.charts.views import View
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.report.page import ReportData, write_report
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of

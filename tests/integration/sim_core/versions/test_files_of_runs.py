@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.versions.mentions import find_mentions
 from tests.support.commands.projects import command, results, run, write
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab import load
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import call
 from tests.support.commands.program import COMMAND
 from tests.support.commands.projects import SETTINGS, command, write

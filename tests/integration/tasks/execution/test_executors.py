@@ -190,7 +190,7 @@ print(*sys.modules)
 def test_peak_memory_of_a_worker_is_not_that_of_its_driver() -> None:
     held = b"x" * (300 * 2**20)
     script = """
-from quorumlab.sim_core.machine.operating_system import peak_rss_mb
+from quorumlab.sim_core.system.machine.operating_system import peak_rss_mb
 len(b"x" * int(input()) * 2**20)
 print(peak_rss_mb())
 """

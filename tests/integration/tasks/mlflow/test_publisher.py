@@ -7,7 +7,7 @@ import psutil
 import pytest
 from mlflow import MlflowClient
 
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.tasks.mlflow.live import updates
 from tests.integration.tasks.mlflow.test_tracking import content, run
 

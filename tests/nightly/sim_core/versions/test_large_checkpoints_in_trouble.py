@@ -6,7 +6,7 @@ from itertools import count
 import pytest
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.tasks.execution import simulate_batch
 from tests.integration.sim_core.versions.test_large_checkpoints import alter, files, models, record
 from tests.support.commands.projects import write

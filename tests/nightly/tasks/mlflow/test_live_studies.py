@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.config.compose import compose_optimisation
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from quorumlab.tasks.session import ProgressListener
 from tests.integration.tasks.mlflow import test_live
 from tests.integration.tasks.mlflow.test_live import (

@@ -42,8 +42,8 @@ from quorumlab.sim_core.ledger import (
     store,
     writer,
 )
-from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.runs import checkpoints
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import publish
 from quorumlab.tasks.execution import simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs

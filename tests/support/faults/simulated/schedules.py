@@ -31,11 +31,11 @@ from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import access, claims, experiments, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import publish, register, session, simulate
 from quorumlab.tasks.execution import simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs

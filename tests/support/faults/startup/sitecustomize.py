@@ -10,7 +10,7 @@ if os.environ.get("QUORUMLAB_FAULT"):
     import runpy
     from pathlib import Path
 
-    from quorumlab.sim_core.machine import fault_points
+    from quorumlab.sim_core.system.machine import fault_points
 
     found = runpy.run_path(str(Path(__file__).parents[1] / "fault_points.py"))
     fault_points.actions.append(found["fault_point"])

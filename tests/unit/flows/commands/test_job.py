@@ -10,7 +10,7 @@ from quorumlab.flows.commands import job as command
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.sim_core.errors import Interrupted, RunFailed
-from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.system.folders.workspace import open_workspace
 
 
 @pytest.fixture(autouse=True)

@@ -16,7 +16,7 @@ from quorumlab.flows.services.processes import (
     start_time,
     write_services,
 )
-from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.system.folders.workspace import Workspace
 from tests.support.commands.inline import call
 
 

@@ -14,9 +14,9 @@ from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.choice import first_plan, method_of
+from quorumlab.sim_core.system.machine.operating_system import MIB
 from quorumlab.tasks.execution.capacity import n_workers, refuse_what_does_not_fit
 
 

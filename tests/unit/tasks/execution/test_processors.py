@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.machine.operating_system import usable_processors
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks.execution import open_executor, process_executor, ray_start
 from quorumlab.tasks.execution.capacity import n_workers
 

@@ -5,8 +5,8 @@ import pytest
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
-from quorumlab.sim_core.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 from quorumlab.sim_core.user_models.cluster import requirement_lines
 from quorumlab.tasks.execution.open_executor import _fitting
 from quorumlab.tasks.execution.ray_capacity import Capacity

@@ -33,7 +33,7 @@ def test_profile_names_the_culprit_and_changes_no_result(
     monkeypatch.setattr(fault_points, "_FAULTS", fault_points.parse_faults(f"step:0:{fault}"))
     monkeypatch.setattr(fault_points, "_LEAKED", [])
     actions = [fault_points.fault_point]
-    monkeypatch.setattr("quorumlab.sim_core.machine.fault_points.actions", actions)
+    monkeypatch.setattr("quorumlab.sim_core.system.machine.fault_points.actions", actions)
     spec = make_spec(simulation={"steps": 48})
     plain = [item.head for item in simulate_jobs([(spec, None)]) if isinstance(item, Segment)]
     items = list(simulate_with_profilers([(with_profiler(spec, kind), None)]))

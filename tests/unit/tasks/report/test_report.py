@@ -18,9 +18,9 @@ from pypdf import PdfReader
 
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.results import RunRecord
-from quorumlab.sim_core.charts.browser import vega_script
-from quorumlab.sim_core.charts.gallery import Gallery, render, resource_curves
-from quorumlab.sim_core.charts.theme import render_chart
+from quorumlab.sim_core.findings.charts.browser import vega_script
+from quorumlab.sim_core.findings.charts.gallery import Gallery, render, resource_curves
+from quorumlab.sim_core.findings.charts.theme import render_chart
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.report.page import FOLDER, Origin, ReportData, write_report
 from tests.support.statistics.run_records import NETWORK

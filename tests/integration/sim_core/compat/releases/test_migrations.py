@@ -21,7 +21,7 @@ from quorumlab.sim_core.errors import LedgerVersion, WorkspaceError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import all_tables
 from quorumlab.sim_core.ledger.verify import verify_runs
-from quorumlab.sim_core.machine import fault_points
+from quorumlab.sim_core.system.machine import fault_points
 from tests.support.commands.inline import call
 from tests.support.services.postgres import open_postgres
 

@@ -7,7 +7,7 @@ import pytest
 
 import quorumlab
 from tests.integration.sim_core.compat.releases import used_project
-from tests.integration.sim_core.records.test_moment_of_collection import DIARY, FARM, VILLAGE
+from tests.integration.sim_core.runs.records.test_moment_of_collection import DIARY, FARM, VILLAGE
 from tests.nightly.sim_core.compat.remedies.commands import ONCE, today, values
 from tests.support.commands.projects import write
 

@@ -1,0 +1,103 @@
+"""Charts of how agents differ: the distribution of each number, and the shares of each text."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+
+import altair as alt
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_tables import RunTables
+from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last_rows
+from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours, drawable
+
+MAX_POINTS, MAX_RUNS, MAX_AGENTS, MAX_VARIABLES = 12, 20, 100_000, 8
+"""Runs and agents are those of a point."""
+LEVELS = {"lowest": 5, "low": 25, "median": 50, "high": 75, "highest": 95}
+SHARES = [*PALETTE[2:], *PALETTE[:2]]
+"""The first colours stand for points."""
+ROW, WIDTH = 24, 220
+
+
+def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt.TopLevelMixin]:
+    """Return charts of the agents at the end of each point's first runs, by name."""
+    tables = RunTables(workspace, records, "agents", at_end=True)
+    own = [c for c in tables.schema if c.name not in ("replicate", "step", "agent")]
+    texts = [c.name for c in own if pa.types.is_string(c.type) or pa.types.is_boolean(c.type)]
+    numbers = [c.name for c in own if is_number(c.type) and c.name not in texts][:MAX_VARIABLES]
+    labels = list(dict.fromkeys(record.label for record in records))
+    runs: dict[str, list[pa.Table]] = {label: [] for label in labels[:MAX_POINTS]}
+    for part in (part for part in tables.parts if part.run.label in runs):
+        read = runs[part.run.label]
+        if len(read) < MAX_RUNS and sum(map(len, read)) < MAX_AGENTS:
+            read.append(last_rows(tables, part, [*numbers, *texts[:MAX_VARIABLES]]))
+    points = {label: pa.concat_tables(read) for label, read in runs.items() if read}
+    if not points:
+        return {}
+    low, *_, high = sorted([len(runs[label]) for label in points] * 2)
+    n = f"{low} to {high} runs" if low < high else f"{low} run{'s' * (low > 1)}"
+    few = f"; the first {len(runs)} of {len(labels)} points" * (len(runs) < len(labels))
+    note = f"at the end of {n} of each point{few}"
+    charts = {"agents": _distributions(points, numbers, Colours(labels), note)}
+    charts |= {f"agents_{name}": _shares(points, name, note) for name in texts[:MAX_VARIABLES]}
+    return {name: chart for name, chart in charts.items() if chart is not None}
+
+
+def _row(labels: Iterable[str]) -> alt.Y:
+    return alt.Y("label:N", sort=list(labels), title=None).axis(
+        grid=False, ticks=False, domain=False
+    )
+
+
+def _distributions(
+    points: Mapping[str, pa.Table], names: Sequence[str], colours: Colours, note: str
+) -> alt.TopLevelMixin | None:
+    rows = [
+        {"variable": name, "label": label, "colour": colours[label]}
+        | dict(zip(LEVELS, np.percentile(values, list(LEVELS.values())), strict=True))
+        for name in names
+        for label, agents in points.items()
+        if len(values := drawable(agents[name].to_pandas()).dropna())
+    ]
+    if not rows:
+        return None
+    base = alt.Chart().encode(_row(points), alt.Color("colour:N", scale=None))
+    across = alt.X("lowest:Q", title=None).scale(zero=False, padding=8).axis(tickCount=4)
+    layers = [
+        base.mark_rule(strokeWidth=1).encode(across, alt.X2("highest")),
+        base.mark_bar(size=12, opacity=0.35).encode(alt.X("low:Q"), alt.X2("high")),
+        base.mark_tick(size=14, thickness=3, opacity=1).encode(alt.X("median:Q")),
+    ]
+    panel = alt.layer(*layers, data=pd.DataFrame(rows)).properties(
+        width=WIDTH, height=ROW * len(points)
+    )
+    title = alt.Title("How agents differ", subtitle=["median, and the central 50 % and 90 %", note])
+    chart: alt.FacetChart = panel.facet(alt.Facet("variable:N", sort=list(names)), columns=4)
+    chart = chart.resolve_scale(x="independent")
+    return chart.properties(title=title)
+
+
+def _shares(points: Mapping[str, pa.Table], name: str, note: str) -> alt.TopLevelMixin | None:
+    """Return nothing if all agents have one value, or most have their own, as with names."""
+    parts = (pd.DataFrame({"label": x, "value": groups_in(own[name])}) for x, own in points.items())
+    agents = pd.concat(parts, ignore_index=True).dropna()
+    counts = agents["value"].value_counts()
+    named = sorted(counts.index[: len(PALETTE) - (len(counts) > len(PALETTE))])
+    if len(counts) < 2 or counts[named].sum() < len(agents) / 2:
+        return None
+    agents["value"] = agents["value"].where(agents["value"].isin(named), "(others)")
+    shares = agents.groupby("label")["value"].value_counts(normalize=True).reset_index(name="share")
+    values = [*named, *["(others)"] * (len(counts) > len(named))]
+    legend = alt.Legend(title=None, columns=4, symbolType="stroke", symbolStrokeWidth=10)
+    chart: alt.Chart = alt.Chart(shares).mark_bar(size=16).encode(
+        _row(points),
+        alt.X("share:Q", title="share of the agents").scale(domain=[0, 1]).axis(format="%"),
+        alt.Fill("value:N", legend=legend).scale(domain=values, range=SHARES),
+        alt.Stroke("value:N", legend=legend).scale(domain=values, range=SHARES),
+    )  # fmt: skip
+    title = alt.Title(f"Agents by {name}", subtitle=[note])
+    return chart.properties(width=WIDTH + 80, height=ROW * len(points), title=title)

@@ -1,0 +1,205 @@
+"""Charts of points: results, differences from a baseline, and rankings."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+
+import altair as alt
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows, short_verdict
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
+from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.measurements import per_measurement
+from quorumlab.sim_core.analysis.per_draw import per_draw
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.findings.charts.theme import (
+    GREY,
+    INK,
+    PAPER,
+    Colours,
+    drawable,
+    full_title,
+    mean_table,
+    metric_label,
+)
+from quorumlab.sim_core.metrics.meanings import Direction
+
+MAX_POINTS = 40
+MAX_OF_SWEEP = 16
+"""A sweep has all its points in the charts over its factors."""
+MAX_RANKS = 20
+MAX_DOTS = 100
+"""Runs drawn per point. More would overlap and take seconds to draw."""
+ROW = 26
+MAX_BAND = 4.0
+"""The shaded band is clipped to this multiple of the largest difference."""
+X = "M-1,-1L1,1M-1,1L1,-1"
+VERDICTS = {
+    Verdict.BETTER: ("circle", True),
+    Verdict.WORSE: (X, True),
+    Verdict.HIGHER: ("triangle-right", True),
+    Verdict.LOWER: ("triangle-left", True),
+    Verdict.NO_DIFFERENCE: ("square", False),
+    Verdict.TOO_FEW: ("diamond", False),
+    Verdict.UNCERTAIN: ("diamond", False),
+    Verdict.INCOMPLETE: ("diamond", False),
+    Verdict.UNTESTED: ("diamond", False),
+    Verdict.EQUAL: ("square", True),
+}
+"""The shape of each verdict's marker, and whether it is filled. Its colour is that of its point."""
+
+
+def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
+    """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
+    runs = per_measurement(runs, metric)
+    values = pd.Series([run.metrics.get(metric) for run in runs])
+    return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
+
+
+def evenly(labels: Sequence[str], n: int) -> list[str]:
+    """Return at most `n` labels at even distances, with the first and the last."""
+    return [labels[round(k)] for k in np.linspace(0, len(labels) - 1, min(n, len(labels)))]
+
+
+def _most_points(colours: Colours) -> int:
+    return MAX_OF_SWEEP if colours.are_alike else MAX_POINTS
+
+
+def intervals(
+    runs: Sequence[RunRecord], metrics: Sequence[str], colours: Colours
+) -> alt.TopLevelMixin:
+    """Return mean, interval and single values of each point's runs, a panel for each metric."""
+    every = list(dict.fromkeys(run.label for run in runs))
+    labels, meanings = every, meanings_of(runs)
+    if colours.are_alike or meanings.outcomes:  # the answer names the constants
+        metrics = [m for m in metrics if len({run.metrics.get(m) for run in runs}) > 1] or metrics
+    if len(every) > _most_points(colours):
+        ordered = values_of(runs, metrics[0]).groupby("label")["value"].mean().sort_values()
+        labels = evenly(ordered.index.tolist(), _most_points(colours))
+    has_draws = all(run.drawn for run in runs)
+    runs = per_draw([run for run in runs if run.label in labels])
+    titles = [full_title(metric, meanings) for metric in metrics]
+    parts = []
+    for metric, title in zip(metrics, titles, strict=True):
+        values = values_of(runs, metric)
+        dots = values.groupby("label").head(MAX_DOTS)
+        means = mean_table(values, meanings.of(metric), ["label"])
+        if has_draws and not are_events(values["value"]):
+            ends = (
+                values.groupby("label")["value"]
+                .quantile(np.array([0.025, 0.975]))
+                .unstack()
+                .loc[means["label"]]
+            )
+            means["low"], means["high"] = ends.to_numpy().T
+        both = pd.concat([means, dots])
+        parts.append(both.assign(title=title if titles.count(title) == 1 else metric))
+    table = pd.concat(parts).dropna(subset=["mean", "value"], how="all")
+    row = alt.Y("label:N", sort=labels, title=None).axis(grid=False, ticks=False, domain=False)
+    table["colour"] = table["label"].map(colours.__getitem__)
+    base = alt.Chart().encode(row, alt.Color("colour:N", scale=None))
+    across = alt.X("mean:Q", title=None).scale(zero=False, nice=False, padding=8).axis(tickCount=3)
+    layers = [
+        base.mark_circle(size=18, opacity=0.35, yOffset=7).encode(alt.X("value:Q")),
+        base.mark_rule(yOffset=-3).encode(alt.X("low:Q"), alt.X2("high")),
+        base.mark_circle(size=70, opacity=1, yOffset=-3).encode(across),
+    ]
+    panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
+    kind, what = ("range", "draws") if has_draws else ("interval", "runs")
+    single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
+    notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
+    notes += [f"{len(labels)} of {len(every)} points, from the lowest to the highest"] * (
+        len(labels) < len(every)
+    )
+    columns = math.ceil(len(metrics) / math.ceil(len(metrics) / 5))
+    chart: alt.FacetChart = (
+        panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=columns)
+        .resolve_scale(x="independent")
+        .properties(
+            title=alt.Title(
+                "Results by point", subtitle=notes if len(metrics) == 1 else ["; ".join(notes)]
+            )
+        )
+    )
+    return chart
+
+
+def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevelMixin | None:
+    """Return the differences of points from a baseline in one metric, with intervals and verdicts.
+
+    None where no difference is defined or all are zero.
+    """
+    columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
+    rows = [
+        (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), colours[c.point], shape, colours[c.point] if is_filled else PAPER)
+        for c in most_significant(comparisons, _most_points(colours))
+        if (found := c.found).difference is not None
+        for shape, is_filled in [VERDICTS[c.verdict]]
+    ]  # fmt: skip
+    table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
+    table = table.assign(**{name: drawable(table[name]) for name in columns[1:5]})
+    largest = np.nanmax(table[["difference", "low", "high"]].abs().to_numpy(), initial=0.0)
+    if not table["difference"].any():
+        return None
+    table["band"] = table["band"].clip(upper=MAX_BAND * float(largest))
+    first = comparisons[0]
+    metric, baseline = metric_label(first.metric, first.meaning), first.baseline
+    better = {Direction.HIGHER: " (better →)", Direction.LOWER: " (← better)"}
+    title = f"difference from {baseline}{better.get(metric.better, '')}"
+    row = alt.Y("point:N", sort=None, title=None).axis(grid=False, ticks=False, domain=False)
+    base = alt.Chart(table.assign(minus=-table["band"])).encode(row)
+    colour = alt.Color("colour:N", scale=None)
+    marker = base.mark_point(size=90, strokeWidth=2, opacity=1).encode(
+        alt.Fill("fill:N", scale=None), alt.Shape("shape:N", scale=None), colour, x="difference:Q"
+    )
+    layers = [
+        base.mark_bar(height=ROW, color=GREY, opacity=0.1).encode(
+            alt.X("minus:Q", title=title), alt.X2("band")
+        ),
+        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
+        base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
+        marker,
+        base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),  # type: ignore[no-untyped-call]
+    ]
+    is_part = len(comparisons) > _most_points(colours)
+    few = [f"the clearest {len(table)} of {len(comparisons):,} differences"] * is_part
+    name = alt.Title(
+        metric.title,
+        subtitle=[
+            f"95 % {'range' if first.spread else 'interval'}; shaded: too small to matter",
+            *few,
+        ],
+    )
+    return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
+
+
+def standings(ranking: Ranking, colours: Colours) -> alt.TopLevelMixin:
+    """Return how far each point is behind the best mean, and which points could be the best."""
+    shown = ranking.standings[:MAX_RANKS]
+    table = pd.DataFrame(shown).assign(
+        text=[f"{mean}: {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
+        colour=[colours[standing.label] for standing in shown],
+        fill=[colours[s.label] if s.can_be_best else PAPER for s in shown],
+    )
+    table = table.assign(**{name: drawable(table[name]) for name in ("behind", "low", "high")})
+    row = alt.Y("label:N", sort=list(table["label"]), title=None)
+    base = alt.Chart(table).encode(row.axis(grid=False, ticks=False, domain=False))
+    colour = alt.Color("colour:N", scale=None)
+    across = alt.X("behind:Q", title=f"difference from {shown[0].label}").scale(padding=10)
+    layers = [
+        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
+        base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
+        base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
+        base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),  # type: ignore[no-untyped-call]
+    ]
+    kind = "unadjusted intervals" if shown[0].chance_best is None else "their ranges"
+    note = f"differences with {kind}; on the right, the means"
+    if len(shown) < len(ranking.standings):
+        note += f"; the first {len(shown)} of {len(ranking.standings):,} points"
+    name = f"Ranking: {metric_label(ranking.metric, ranking.meaning).title}"
+    title = alt.Title(name, subtitle=[note])
+    return alt.layer(*layers).properties(width=340, height=ROW * len(shown), title=title)

@@ -1,0 +1,347 @@
+"""Charts of a metric over the factors that the reader chooses, for files, Python and the report."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from itertools import product
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+import altair as alt
+import numpy as np
+import pandas as pd
+from altair.utils.schemapi import debug_mode
+
+from quorumlab.sim_core.analysis.comparison.formatting import number_format, plain
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
+from quorumlab.sim_core.analysis.per_draw import per_draw
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.charts import view_parts
+from quorumlab.sim_core.findings.charts.points import values_of
+from quorumlab.sim_core.findings.charts.theme import CONFIG, full_title, mean_table, metric_label
+from quorumlab.sim_core.findings.charts.view_parts import Spec, factor_parts, in_tooltip, texts_of
+from quorumlab.sim_core.text.escaping import for_json, printable
+from quorumlab.sim_core.text.messages import expect_known
+
+MAX_PANELS, MAX_SCATTERS = 16, 9
+MAX_DOTS = 2_000
+"""Single runs or points in one chart."""
+MAX_VALUES = 400_000
+"""Numbers in a page."""
+OF_METRIC = ("axis", "scale", "ticks", "format", "runs_opacity", "mean_opacity")
+CROWDED = 0.02
+"""An axis is logarithmic if most means would lie within this share of a linear one."""
+NOTES = {
+    "curves": "mean with 95 % interval",
+    "map": "means",
+    "scatter": "dots: points; line: mean",
+}
+
+
+class View(NamedTuple):
+    """What a chart shows. Factors are given by their places."""
+
+    metric: str
+    kind: str
+    """One of the `TEMPLATES`."""
+    x: int
+    color: int | None = None
+    """In a heat map, the factor of the rows."""
+    panels: tuple[int, ...] = ()
+
+
+class Views:
+    """Makes the charts of points over their factors."""
+
+    def __init__(self, layout: Layout, runs: Sequence[RunRecord], sweep: Sweep | None) -> None:
+        """With a `sweep`, its findings decide on the usual metric and axes."""
+        self.layout, self._sweep, self._runs = layout, sweep, per_draw(runs)
+        every = (sweep.lead, *sweep.responses, *sweep.further) if sweep else ()
+        self._responses = {each.metric: each for each in every}
+        self.metrics = list(self._responses) or meanings_of(runs).told(metric_names(runs))
+        self._factors = [
+            factor_parts(f, k, is_grid=layout.is_grid) for k, f in enumerate(layout.factors)
+        ]
+        self._metrics: dict[str, Spec] = {}
+
+    def usual(self, metric: str, axes: Sequence[int] = ()) -> View:
+        """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
+        x, *others = axes or self._axes(metric)
+        if not self.layout.is_grid:
+            return View(metric, "scatter", x)
+        sizes, panels = [len(factor.levels) for factor in self.layout.factors], list[int]()
+        for axis in (axis for axis in others[1:] if self._factors[axis]["panel"]):
+            if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_PANELS:
+                panels.append(axis)
+        kind = "map" if others and sizes[others[0]] > MAX_CURVES else "curves"
+        return View(metric, kind, x, next(iter(others), None), tuple(panels))
+
+    def chosen(
+        self, metric: str | None, x: str | None, color: str | None, facet: Sequence[str]
+    ) -> alt.TopLevelMixin:
+        """Return the chart with factors in these roles, averaged over the others.
+
+        Raises:
+            UserError: a name is unknown, or a factor cannot have its role.
+        """
+        metric = metric or self.metrics[0]
+        expect_known("metric", [metric], metric_names(self._runs))
+        names = [name.removeprefix("parameters.") for name in (x, color, *facet) if name]
+        if not names:
+            return self.chart(self.usual(metric)) if self.layout.is_grid else self.scatters(metric)
+        expect_known("factor", names, [factor.name for factor in self.layout.factors])
+        axes = list(map(self.layout.axis, names))
+        free = [] if x else [k for k in self._axes(metric) if k not in axes][:1]
+        if len(set(axes)) < len(axes) or len(facet) > 2 or not (x or free):
+            raise UserError("x, color and facet need different factors, and facet takes one or two")
+        across, *rest = *free, *axes
+        colour = rest.pop(0) if color else None
+        for parts in (self._factors[k] for k in rest if not self._factors[k]["panel"]):
+            raise UserError(
+                f"facet: {parts['name']} has more than {view_parts.MAX_PANELS} values. Use it as x or color"
+            )
+        kind = "curves" if self.layout.is_grid else "scatter"
+        return self.chart(View(metric, kind, across, colour, tuple(rest)))
+
+    def chart(self, view: View) -> alt.TopLevelMixin:
+        """Return a view as an Altair chart."""
+        spec, table = self.specification(view), self.table(view.metric, MAX_DOTS)
+        if "facet" in spec:
+            return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
+        return layered(spec | {"data": table})
+
+    def scatters(self, metric: str) -> alt.TopLevelMixin:
+        """Return a panel for each of the strongest factors, with a dot for each point."""
+        axes = self._axes(metric)[:MAX_SCATTERS]
+        shown = self._responses[metric].shown if metric in self._responses else []
+        partners = {}  # the strongest interaction colours the panel of its weaker factor
+        for pair in [effect.factors for effect in shown if len(effect.factors) == 2][:1]:
+            stronger, weaker = sorted(map(self.layout.axis, pair), key=self._axes(metric).index)
+            partners[weaker] = stronger
+        specs = [self.specification(View(metric, "scatter", k, partners.get(k))) for k in axes]
+        title, *_ = (spec.pop("title") for spec in specs)
+        if len(self.layout.labels) > (most := MAX_DOTS // len(axes)):
+            title["subtitle"].append(f"{most:,} of the {len(self.layout.labels):,} dots are drawn")
+        panels = [layered(spec | {"width": 200, "height": 180}) for spec in specs]
+        return alt.ConcatChart(data=self.table(metric, most), concat=panels, columns=3, title=title)
+
+    def specification(self, view: View, changes: Mapping[str, Any] = MappingProxyType({})) -> Spec:
+        """Put the parts of a view together, without data. `explorer.js` does the same in a browser.
+
+        `changes` replace some parts of the template, and their `keys` are added.
+        """
+        metric, x, panels = (
+            self.parts_of(view.metric),
+            self._factors[view.x],
+            [self._factors[k] for k in view.panels],
+        )
+        colour: Spec = view_parts.NO_COLOUR if view.color is None else self._factors[view.color]
+        used = [f for k, f in enumerate(self._factors) if k in (view.x, view.color, *view.panels)]
+        used = self._factors if view.kind == "scatter" else used
+        is_labelled = x["is_small"] and colour["is_small"] and not panels
+        parts = {
+            **{name: x[name] for name in ("x", "bin", "effect", "across")},
+            **{name: colour.get(name) for name in ("color", "dash", "down", "offset")},
+            **{name: metric[name] for name in OF_METRIC},
+            "tooltip": [*(factor["tooltip"] for factor in used), *metric["tooltip"]],
+            "is_labelled": "isValid(datum.mean)" if is_labelled else "false",
+            **changes,
+            "keys": [*(key for factor in used for key in factor["keys"]), *changes.get("keys", ())],
+        }
+        others = ", ".join(factor["name"] for factor in self._factors if factor not in used)
+        note = f"mean over {others}" if others else metric["notes"][view.kind]
+        kind = x["curves"] if view.kind == "curves" else view.kind
+        template = _filled(view_parts.TEMPLATES[kind], parts)
+        width, height = view_parts.SIZES[len(panels)]
+        panel = {"layer": template.pop("layer"), "width": width, "height": height}
+        whole: Spec = template | {
+            "title": {"text": metric["title"], "subtitle": [f"{note}; {metric['size']}"]}
+        }
+        if view.kind == "map":
+            whole["title"]["text"] = metric["map_title"]
+        if len(panels) == 2:
+            return whole | {
+                "facet": {"column": panels[0]["panel"], "row": panels[1]["panel"]},
+                "spec": panel,
+            }
+        return whole | (
+            {"facet": panels[0]["panel"], "columns": 4, "spec": panel} if panels else panel
+        )
+
+    def for_page(self) -> Spec | None:
+        """Return all that a page needs to draw any view; None if the points are too many."""
+        n_cells = len(self._cells["label"])
+        n_columns = 5 + len(self._factors) * (not self.layout.is_grid)
+        room = (MAX_VALUES - n_cells * len(self._cells)) // (n_columns * n_cells + MAX_DOTS)
+        if room < 1:
+            return None
+        return {
+            "config": CONFIG,
+            "templates": view_parts.TEMPLATES,
+            "sizes": view_parts.SIZES,
+            "no_colour": view_parts.NO_COLOUR,
+            "is_grid": self.layout.is_grid,
+            "factors": self._factors,
+            "cells": self._columns(MAX_DOTS),
+            "metrics": [
+                self.parts_of(m) | {"usual": self.usual(m)._asdict()} for m in self.metrics[:room]
+            ],
+        }
+
+    def varies(self, metric: str) -> bool:
+        """Return whether the means of a metric differ."""
+        return len(set(self.parts_of(metric)["columns"]["mean"]) - {None}) > 1
+
+    def _axes(self, metric: str) -> list[int]:
+        if self._sweep is not None and metric in self._responses:
+            return self._sweep.axes(self._responses[metric])
+        factors = self.layout.factors
+        return sorted(
+            range(len(factors)), key=lambda k: (not factors[k].is_number, -len(factors[k].levels))
+        )
+
+    def table(self, metric: str, n_dots: int = MAX_DOTS) -> pd.DataFrame:
+        """Return the data of a metric's charts: a row for each cell."""
+        return pd.DataFrame(self._columns(n_dots) | self.parts_of(metric)["columns"])
+
+    def _columns(self, n_dots: int) -> dict[str, list[Any]]:
+        is_drawn = np.random.default_rng(0).permutation(len(self._cells["label"])) < n_dots
+        return self._cells | {"is_drawn": is_drawn.tolist()}
+
+    @cached_property
+    def _cells(self) -> dict[str, list[Any]]:
+        """The columns of the factors. The holes of a grid have rows too, so that they are seen."""
+        layout = self.layout
+        rows = list(map(tuple, layout.codes.tolist()))
+        if layout.n_holes:
+            rows += sorted({*product(*(range(len(f.levels)) for f in layout.factors))} - {*rows})
+        columns: dict[str, list[Any]] = {"label": [*layout.labels, *[""] * layout.n_holes]}
+        for k, (factor, codes) in enumerate(zip(layout.factors, np.array(rows).T, strict=True)):
+            texts = texts_of(factor)
+            values = [*map(float, factor.levels)] if view_parts.has_axis(factor) else texts
+            bins = codes if layout.is_grid else bins_of(factor, codes)
+            middles = pd.Series(codes).groupby(bins).transform("median").astype(int)
+            columns[f"c{k}"], columns[f"t{k}"] = codes.tolist(), [texts[code] for code in codes]
+            title = view_parts.title_of(factor)
+            columns[f"p{k}"] = [
+                f"{title} {texts[c]}" * bool(self._factors[k]["panel"]) for c in codes
+            ]
+            columns[f"f{k}"], columns[f"b{k}"] = (
+                [values[c] for c in own] for own in (codes, middles)
+            )
+        return columns
+
+    def parts_of(self, name: str) -> Spec:
+        """Return what a chart needs of a metric: its titles, its axis and its columns."""
+        if name not in self._metrics:
+            self._metrics[name] = self._metric_parts(name)
+        return self._metrics[name]
+
+    def _metric_parts(self, name: str) -> Spec:
+        labels, meanings = self._cells["label"], meanings_of(self._runs)
+        label, outcome = metric_label(name, meanings.of(name)), meanings.outcome(name)
+        values = values_of([run for run in self._runs if run.state == "finished"], name)
+        table = mean_table(values, label, ["label"]).set_index("label").reindex(labels)
+        lost = Counter(run.label for run in self._runs if run.state != "finished")
+        lost.update([*values.loc[values["value"].isna(), "label"], ""])
+        sizes, notes, dots = table["n"].fillna(0).astype(int), NOTES | {"panel": ""}, {}
+        is_split = name in self._responses and self._responses[name].groups is not None
+        if is_split or sizes.max() < 2:
+            table, notes["curves"] = table.assign(low=np.nan, high=np.nan), "line: mean"
+        width, span = (
+            (table["high"] - table["low"]).dropna(),
+            table["mean"].max() - table["mean"].min(),
+        )
+        if (
+            len(self._factors) > 1 and len(width) and width.median() > span / 2
+        ):  # they would hide the curves
+            table = table.assign(low=np.nan, high=np.nan)
+            notes["curves"] = f"means, whose 95 % intervals are about ± {plain(width.median() / 2)}"
+            notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
+        if (is_split or len(self._factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
+            some = values.dropna().groupby("label").head(MAX_DOTS // len(labels))
+            dots = some.groupby("label")["value"].agg(list).to_dict()
+            notes["curves"] += "; small dots: runs"
+        is_log = self._is_logarithmic(name, table["mean"])
+        if is_log:  # an interval may reach 0, which such an axis does not have
+            table = table.assign(low=table["low"].clip(lower=values["value"].min()))
+        columns = {key: for_json(table[key].tolist()) for key in ("mean", "low", "high")}
+        columns |= {
+            "n": sizes.tolist(),
+            "lost": [lost[x] for x in labels],
+            "runs": [dots.get(x, []) for x in labels],
+        }
+        if not self.layout.is_grid:
+            columns |= self._effects(name, columns["mean"])
+        size = " to ".join(map(str, sorted({min(sizes[sizes > 0], default=0), sizes.max()})))
+        return {
+            "name": printable(name),
+            "title": label.title,
+            "axis": label.axis + view_parts.LOG_SCALE if is_log else label.axis,
+            # A heat map has no axis that could say which outcome of its metric it shows.
+            "map_title": full_title(name, meanings) if outcome and outcome.detail else label.title,
+            "scale": view_parts.LOGARITHMS if is_log else view_parts.LINEAR,
+            "ticks": _ticks(table["mean"], is_log=is_log),
+            "format": number_format(table["mean"].tolist()),
+            "runs_opacity": 0.8 if is_split else 0.4,
+            "mean_opacity": 0.35 if is_split else 1,
+            "notes": notes,
+            "size": f"runs per point: {size}" + "; ×: values are missing" * any(columns["lost"]),
+            "tooltip": [
+                in_tooltip("mean", f"mean {name}", type="quantitative", format=",.6~g"),
+                in_tooltip("n", "number of runs"),
+            ],
+            "columns": columns,
+        }
+
+    def _is_logarithmic(self, metric: str, means: pd.Series[float]) -> bool:
+        surface = self._responses[metric].surface if metric in self._responses else None
+        return (
+            surface is not None and surface.is_by_ratios and means.median() < CROWDED * means.max()
+        )
+
+    def _effects(self, metric: str, means: list[float | None]) -> dict[str, list[Any]]:
+        """Return the columns `e{k}`. Without a regression, they are the points' own means."""
+        columns = {f"e{k}": means for k in range(len(self._factors))}
+        for effect in self._responses[metric].effects if metric in self._responses else ():
+            k = self.layout.axis(effect.factors[0])
+            if effect.means and view_parts.has_axis(self.layout.factors[k]):
+                levels, values = np.array(effect.means, dtype=np.float64).T
+                line = np.interp(self._cells[f"b{k}"], levels, values).tolist()
+                columns[f"e{k}"] = [
+                    None if m is None else x for m, x in zip(means, line, strict=True)
+                ]
+        return columns
+
+
+def _ticks(means: pd.Series[float], *, is_log: bool) -> Spec:
+    """Return the ticks of a metric's axis: powers of ten, or Vega's own choice."""
+    if not is_log:
+        return {}
+    low, high = math.floor(math.log10(means.min())), math.ceil(math.log10(means.max()))
+    powers = range(low, high + 1, math.ceil((high - low) / 6))
+    return {"values": [10.0**power for power in powers], "format": ",~g", "tickCount": 100}
+
+
+def _filled(template: Any, parts: Mapping[str, Any]) -> Any:
+    if isinstance(template, dict):
+        return {key: _filled(value, parts) for key, value in template.items()}
+    if isinstance(template, list):
+        return [_filled(value, parts) for value in template]
+    return parts[template[1:]] if str(template).startswith("$") else template
+
+
+def layered(spec: Spec) -> alt.LayerChart:
+    """Return a chart without the check of each layer against the schema, which takes longer than drawing."""
+    with debug_mode(False):
+        layers = [
+            alt.Chart(**x | {"encoding": alt.FacetedEncoding(**x["encoding"])})
+            for x in spec["layer"]
+        ]
+    return alt.LayerChart(**spec | {"layer": layers})

@@ -1,0 +1,154 @@
+"""From the columns that a model's process sends to Arrow, Parquet and a hash."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.metrics.names import PREFIX
+from quorumlab.sim_core.runs.records.stored import OF_THE_RUN, Description
+
+TYPES = {
+    "int": pa.int64(),
+    "float": pa.float64(),
+    "bool": pa.uint8(),
+    "time": pa.timestamp("us"),
+    "date": pa.timestamp("us"),
+    "duration": pa.duration("us"),
+}
+"""How the values of each type of column are sent."""
+ROWS_IN_GROUP = 65_536
+"""A reader skips the groups without the steps that it wants."""
+
+
+def table_of(columns: Mapping[str, Any], replicate: int) -> pa.Table:
+    """Return a run's table. It has the replicate, which is the same in every experiment with that run."""
+    arrays = {PREFIX + k if k in OF_THE_RUN else k: _array(each) for k, each in columns.items()}
+    n = len(next(iter(arrays.values())))
+    return pa.Table.from_arrays(
+        [_from_bytes(np.full(n, replicate, np.int64), pa.int64()), *arrays.values()],
+        ["replicate", *arrays],
+    )
+
+
+def _from_bytes(content: Any, kind: pa.DataType) -> pa.Array:
+    """Unlike `pyarrow.array`, this does not import pandas, which would take a worker half a second."""
+    buffer = pa.py_buffer(content)
+    return pa.Array.from_buffers(kind, buffer.size // kind.byte_width, [None, buffer])
+
+
+def _offsets(lengths: Any) -> pa.Buffer:
+    return pa.py_buffer(np.concatenate([[0], np.cumsum(lengths)]).astype(np.int32))
+
+
+def _places(parts: list[list[int]]) -> pa.Array:
+    """Return the place of each row among the items, given each part's length and how often it comes."""
+    lengths, times = np.array(parts, np.int64).reshape(-1, 2).T
+    lengths, firsts = lengths.repeat(times), (lengths.cumsum() - lengths).repeat(times)
+    shifts = (firsts - (lengths.cumsum() - lengths)).repeat(lengths)
+    return _from_bytes(np.arange(len(shifts)) + shifts, pa.int64())
+
+
+def _array(column: Mapping[str, Any]) -> pa.Array:
+    kind = column["type"]
+    if kind == "null":
+        return pa.nulls(column["n"])
+    if kind == "repeated":
+        return _array(column["items"]).take(_places(column["parts"]))
+    if kind == "list":
+        lengths, items = (
+            np.frombuffer(base64.b64decode(column["lengths"]), np.int64),
+            _array(column["items"]),
+        )
+        found = pa.Array.from_buffers(
+            pa.list_(items.type), len(lengths), [None, _offsets(lengths)], children=[items]
+        )
+    elif kind == "record":
+        fields = column["fields"]
+        found = pa.StructArray.from_arrays(list(map(_array, fields.values())), list(fields))
+    elif "sent_as" in column:
+        narrow = np.frombuffer(base64.b64decode(column["values"]), column["sent_as"])
+        found = _from_bytes(narrow.astype(np.int64), pa.int64())
+    else:
+        sent = pa.timestamp("us", column["zone"]) if column.get("zone") else TYPES[kind]
+        found = _from_bytes(base64.b64decode(column["values"]), sent)
+    if kind == "text":
+        texts = [text.encode() for text in column["texts"]]
+        buffers = [None, _offsets(list(map(len, texts))), pa.py_buffer(b"".join(texts))]
+        found = pa.Array.from_buffers(pa.string(), len(texts), buffers).take(found)
+    elif kind in ("bool", "date"):
+        found = found.cast(pa.bool_() if kind == "bool" else pa.date32())
+    if "present" not in column:
+        return found
+    present = np.frombuffer(base64.b64decode(column["present"]), np.uint8)
+    places = np.packbits(present, bitorder="little"), np.cumsum(present, dtype=np.int64) - 1
+    return found.take(
+        pa.Array.from_buffers(pa.int64(), len(present), list(map(pa.py_buffer, places)))
+    )
+
+
+def as_parquet(table: pa.Table) -> bytes:
+    """Return the content of a table's file."""
+    sink = pa.BufferOutputStream()
+    repetitive = [field.name for field in table.schema if not pa.types.is_floating(field.type)]
+    pq.write_table(
+        table,
+        sink,
+        ROWS_IN_GROUP,
+        compression="zstd",
+        use_dictionary=repetitive,
+        write_statistics=["replicate", "step"],
+    )
+    return bytes(sink.getvalue())
+
+
+def describe(table: pa.Table, last_step: float | None) -> Description:
+    """Return what the ledger keeps of a table."""
+    schema = hashlib.sha256(table.schema.serialize()).hexdigest()[:8]
+    return Description(table.num_rows, table_hash(table), schema, last_step)
+
+
+def table_hash(table: pa.Table) -> str:
+    """Return the SHA-256 of a table's names, types and values; see docs/reference/ledger.md."""
+    digest = hashlib.sha256()
+    for name, column in zip(table.column_names, table.columns, strict=True):
+        for part in (name.encode(), *_parts(column.combine_chunks())):
+            digest.update(len(part).to_bytes(8, "little"))
+            digest.update(part)
+    return digest.hexdigest()
+
+
+def _parts(values: pa.Array) -> Iterator[Any]:
+    yield _bytes(values.is_valid())
+    values, kind = values.drop_null(), values.type
+    if not len(values):
+        return
+    if pa.types.is_list(kind):
+        yield from (b"list", _bytes(values.value_lengths()))
+        yield from _parts(values.flatten())
+    elif pa.types.is_struct(kind):
+        for field, own in zip(kind, values.flatten(), strict=True):
+            yield field.name.encode()
+            yield from _parts(own)
+    elif pa.types.is_string(kind) or pa.types.is_large_string(kind):
+        values = values.cast(pa.string())
+        _, offsets, content = values.buffers()
+        ends = np.frombuffer(offsets, np.int32, len(values) + 1, 4 * values.offset)
+        yield from (b"string", _bytes(pc.binary_length(values)), content[ends[0] : ends[-1]])
+    else:
+        yield from (str(kind).encode(), _bytes(values))
+
+
+def _bytes(values: pa.Array) -> Any:
+    if not len(values):
+        return b""
+    values = values.cast(pa.uint8()) if pa.types.is_boolean(values.type) else values
+    width = values.type.byte_width
+    return values.buffers()[1].slice(values.offset * width, len(values) * width)

@@ -1,0 +1,73 @@
+"""Compare the tables of a run with the hashes in the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.text.messages import shortened
+
+PARQUET_END = b"PAR1"
+
+
+def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
+    """Return what is wrong with each table in the folder of a result, by name."""
+    stored = descriptions(details)
+    found = {
+        n: _damage(StoredFile(folder, table_file(n, stored)), each.sha256)
+        for n, each in stored.items()
+    }
+    return {name: text for name, text in found.items() if text}
+
+
+def lost_tables(folder: Path, details: Mapping[str, Any]) -> list[str]:
+    """Return the tables of a run that are missing or cut off. Unlike `damaged_tables`, it is quick."""
+    stored = descriptions(details)
+    return [
+        name for name in stored if not _is_complete(StoredFile(folder, table_file(name, stored)))
+    ]
+
+
+def _is_complete(stored: StoredFile) -> bool:
+    if not (file := stored.path).is_file():
+        return stored.exists()
+    if (size := file.stat().st_size) <= len(PARQUET_END):
+        return False
+    with file.open("rb") as opened:
+        opened.seek(size - len(PARQUET_END))
+        return opened.read() == PARQUET_END
+
+
+def _damage(file: StoredFile, sha256: str) -> str:
+    import pyarrow as pa  # slow, and most runs have no tables
+    import pyarrow.parquet as pq
+
+    from quorumlab.sim_core.runs.records.arrow import table_hash
+
+    if not file.exists():
+        return "is missing"
+    try:
+        return "" if table_hash(pq.ParquetFile(file.source()).read()) == sha256 else "has changed"
+    except (OSError, ValueError, pa.ArrowException) as error:
+        return f"cannot be read: {shortened(str(error))}"
+
+
+def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
+    """Return the columns of a table's file that another content does not have alike."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    from quorumlab.sim_core.runs.records.arrow import table_hash
+
+    tables = (pq.ParquetFile(each).read() for each in (stored, pa.BufferReader(repeated)))
+    then, now = ({n: table_hash(each.select([n])) for n in each.column_names} for each in tables)
+    return [name for name in then if now.get(name) != then[name]]
+
+
+def differing_tables(stored: Mapping[str, Any], repeated: Mapping[str, Any]) -> list[str]:
+    """Return the tables in a run's details that its repetition has not given again."""
+    hashes = {name: each.sha256 for name, each in descriptions(repeated).items()}
+    return [name for name, each in descriptions(stored).items() if hashes.get(name) != each.sha256]

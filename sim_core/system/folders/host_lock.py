@@ -1,0 +1,167 @@
+"""Let one host at a time open the SQLite files of a workspace.
+
+SQLite's write-ahead log needs memory that all its users share. So each process leaves a mark with its
+host's name, and then looks for those of other hosts. A mark counts while it is locked. Some network
+file systems keep locks to each host, so it also counts while it is touched regularly.
+"""
+
+from __future__ import annotations
+
+import os
+import random
+import re
+import socket
+import sys
+import threading
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import cache
+from pathlib import Path
+from weakref import WeakValueDictionary, finalize
+
+from quorumlab.sim_core.errors import WorkspaceInUse
+from quorumlab.sim_core.system.machine.operating_system import boot_id
+
+MARK = re.compile(r"\.in-use-(?P<machine>\w+)-\w+-(?P<host>.+)")
+TOUCH_SECONDS, EXPIRY_SECONDS = 5.0, 60.0
+WAIT_SECONDS = 3.0
+"""Enough for a short look by another host."""
+_WHILE_WAITING: ContextVar[Callable[[str], object] | None] = ContextVar("waiting", default=None)
+
+
+class HostLock:
+    """This process's mark. It lasts until `release`, or until nothing refers to it."""
+
+    def __init__(self, folder: Path) -> None:
+        import fcntl
+
+        self.path = folder / f".in-use-{_machine()}-{uuid.uuid4().hex[:8]}-{_host()}"
+        descriptor = os.open(self.path, os.O_RDWR | os.O_CREAT, 0o644)
+        released = threading.Event()
+        self.release = finalize(self, _release, self.path, descriptor, released, os.getpid())
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        threading.Thread(target=_touch, args=(self.path, released), daemon=True).start()
+
+
+_held: WeakValueDictionary[tuple[int, Path], HostLock] = WeakValueDictionary()
+
+
+def lock_for_this_host(folder: Path) -> HostLock | None:
+    """Return the lock that keeps other hosts out. A folder that cannot be written gets none.
+
+    Raises:
+        WorkspaceInUse: another host has it.
+    """
+    key, end = (os.getpid(), folder), time.monotonic() + WAIT_SECONDS
+    if (lock := _held.get(key)) is not None and lock.path.exists():
+        return lock
+    while True:
+        if (other := mark_of_other_host(folder)) is None:
+            try:
+                lock = HostLock(folder)
+            except OSError:  # read-only or full. It can still be read, and a writer reports that
+                return None
+            if (other := mark_of_other_host(folder)) is None:
+                _held[key] = lock
+                return lock
+            lock.release()
+        if time.monotonic() > end:
+            error = _refusal(other)
+            if (tell := _WHILE_WAITING.get()) is None:
+                raise error
+            tell(f"waiting, because {error.problem}")
+            end = float("inf")
+        time.sleep(random.SystemRandom().uniform(0.1, 1.0))  # two hosts must not keep colliding
+
+
+@contextmanager
+def locked_for_this_host(folder: Path) -> Iterator[None]:
+    """Keep other hosts out during the block.
+
+    Raises:
+        WorkspaceInUse: another host has the workspace.
+    """
+    lock = lock_for_this_host(folder)
+    try:
+        yield
+    finally:
+        del lock
+
+
+@contextmanager
+def waiting_for_other_hosts(tell: Callable[[str], object]) -> Iterator[None]:
+    """In this block, wait for a workspace as long as it takes."""
+    token = _WHILE_WAITING.set(tell)
+    try:
+        yield
+    finally:
+        _WHILE_WAITING.reset(token)
+
+
+def mark_of_other_host(folder: Path) -> Path | None:
+    """Return the mark of a living process on another host. Those that are long dead are removed."""
+    for path in folder.glob(".in-use-*"):
+        if (mark := MARK.fullmatch(path.name)) is None:
+            continue
+        is_near = mark["machine"] == _machine()
+        with suppress(FileNotFoundError):  # just released
+            is_locked, is_fresh = _state_of(path)
+            if not (is_locked or is_fresh):
+                with suppress(OSError):  # a reader may not write
+                    path.unlink()
+            elif not _is_this_host(mark["host"], is_near=is_near) and (is_locked or not is_near):
+                return path
+    return None
+
+
+def _state_of(path: Path) -> tuple[bool, bool]:
+    import fcntl
+
+    with path.open() as file:  # which makes NFS ask its server for the time
+        is_fresh = time.time() - os.fstat(file.fileno()).st_mtime < EXPIRY_SECONDS
+        try:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True, is_fresh
+    return False, is_fresh
+
+
+def _is_this_host(host: str, *, is_near: bool) -> bool:
+    """Docker makes up a name for each container, and a Mac takes one from each network."""
+    is_made_up = any(re.fullmatch("[0-9a-f]{12}", name) for name in (host, _host()))
+    return host == _host() or (is_near and (is_made_up or sys.platform == "darwin"))
+
+
+def _refusal(mark: Path) -> WorkspaceInUse:
+    return WorkspaceInUse(
+        f"the workspace {mark.parent} is in use on {mark.name.split('-', 4)[4]}, and SQLite allows one host at a time",
+        advice="Wait until that command or job has ended, work on that host, or choose another "
+        "workspace. If it has died, the workspace is free within a minute",
+    )
+
+
+def _host() -> str:
+    return socket.gethostname().replace("/", "_")
+
+
+@cache
+def _machine() -> str:
+    """Return what processes share that see each other's locks."""
+    return boot_id()[:8] or f"{uuid.getnode():x}"
+
+
+def _touch(path: Path, released: threading.Event) -> None:
+    while not released.wait(TOUCH_SECONDS):
+        with suppress(OSError):  # the workspace is deleted, or its server is away
+            os.utime(path)
+
+
+def _release(path: Path, descriptor: int, released: threading.Event, owner: int) -> None:
+    released.set()
+    os.close(descriptor)
+    if os.getpid() == owner:  # and not a fork of it
+        with suppress(OSError):  # an unlocked mark expires
+            path.unlink()

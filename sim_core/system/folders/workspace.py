@@ -1,0 +1,204 @@
+"""The workspace: the folder with the ledger, checkpoints and results."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from pathlib import Path
+from typing import BinaryIO
+
+from pydantic import ValidationError
+
+from quorumlab.sim_core.compat.keys import upgrade_settings
+from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
+from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.system.machine.fault_points import fault_point
+from quorumlab.sim_core.text.messages import describe_validation
+
+UNFINISHED = re.compile(
+    r"(.*/)?\.quorumlab-[a-z0-9_]{8}\.unfinished"
+    r"|\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
+    r"\.(?=.*[0-9_])(?=.*[a-z])[a-z0-9_]{8}"
+)
+"""The path of a file while `write_whole` writes it, and some names that it had up to release 0.5.0. If one
+of those has only letters or only digits at its end, it may be a user's, such as `.config.yaml.template`."""
+_MAY_WRITE: ContextVar[Callable[[Path, Path], bool]] = ContextVar(
+    "may_write", default=lambda *_: True
+)
+
+
+@dataclass(frozen=True)
+class Workspace:
+    """Paths in a workspace."""
+
+    folder: Path
+
+    @property
+    def database(self) -> Path:
+        """The ledger."""
+        return self.folder / "ledger.db"
+
+    @property
+    def ledger_settings(self) -> Path:
+        """Connection settings of a PostgreSQL ledger."""
+        return self.folder / "ledger.json"
+
+    @property
+    def has_ledger(self) -> bool:
+        """Whether an experiment has been registered here."""
+        return self.database.is_file() or self.ledger_settings.is_file()
+
+    @property
+    def checkpoints(self) -> Path:
+        """Saved states of runs."""
+        return self.folder / "checkpoints"
+
+    def experiment(self, name: str) -> Path:
+        """Results of one experiment."""
+        return self.folder / "experiments" / name
+
+
+def open_workspace(folder: Path) -> Workspace:
+    """Return a workspace, creating it if necessary.
+
+    Raises:
+        WorkspaceError: it cannot be created, written or locked.
+    """
+    import fcntl  # Windows has none, and uses the rest of this module
+
+    folder = folder.expanduser().absolute()
+    if "?" in str(folder):  # ends the path in an address of SQLite: files would land elsewhere
+        raise WorkspaceError(f"workspace {folder}: choose a path without a question mark")
+    problem = "cannot be written"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryFile(dir=folder) as file:
+            problem = "is on a file system without locks"  # SQLite needs them too
+            fcntl.flock(file, fcntl.LOCK_EX)
+    except OSError as error:
+        raise WorkspaceError(
+            f"workspace {folder} {problem}: {error.strerror}. Set workspace=FOLDER or "
+            "QUORUMLAB_WORKSPACE to a writable folder on a local disk"
+        ) from error
+    workspace = Workspace(folder)
+    if workspace.database.exists() and not os.access(workspace.database, os.W_OK):
+        raise WorkspaceError(
+            f"{workspace.database} is read-only. Make it writable, or work in a copy of the workspace"
+        )
+    return workspace
+
+
+def existing_workspace(folder: Path) -> Workspace:
+    """Return an existing workspace.
+
+    Raises:
+        WorkspaceError: there is no ledger in it.
+    """
+    workspace = Workspace(folder.expanduser().absolute())
+    if not workspace.has_ledger:
+        raise WorkspaceError(
+            f"no workspace at {workspace.folder}: it has no ledger.db. Run an experiment first, "
+            "or name the folder with --workspace or QUORUMLAB_WORKSPACE"
+        )
+    return workspace
+
+
+def remember_ledger(workspace: Workspace, settings: LedgerConfig) -> None:
+    """Save the PostgreSQL settings in a workspace, so that other commands find its ledger.
+
+    Raises:
+        WorkspaceError: its ledger is somewhere else already.
+    """
+    kept = read_ledger_settings(workspace)
+    if kept.kind != settings.kind and workspace.has_ledger:
+        raise WorkspaceError(
+            f"the ledger of workspace {workspace.folder} is kept in {kept.kind}: set "
+            f"ledger={kept.kind}, or choose another workspace"
+        )
+    if settings.kind == "postgresql":
+        write_whole(workspace.ledger_settings, settings.model_dump_json(indent=2))
+
+
+def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
+    """Return the ledger settings of a workspace.
+
+    Raises:
+        WorkspaceError: the settings file is damaged.
+    """
+    path = workspace.ledger_settings
+    if not path.exists():
+        return SqliteLedger()
+    try:
+        stored = upgrade_settings({"ledger": json.loads(path.read_bytes())})
+        return PostgresLedger.model_validate(stored["ledger"])
+    except (OSError, ValueError, RecursionError) as error:
+        reason = describe_validation(error) if isinstance(error, ValidationError) else error
+        raise WorkspaceError(
+            f"{path} cannot be read: {reason}. Delete it, then run an experiment with "
+            "ledger=postgresql ledger.url=... to write it again"
+        ) from error
+
+
+@contextmanager
+def asking_before_writing(may_write: Callable[[Path, Path], bool]) -> Iterator[None]:
+    """Let a function decide whether a file that the block has written whole moves to its path."""
+    token = _MAY_WRITE.set(may_write)
+    try:
+        yield
+    finally:
+        _MAY_WRITE.reset(token)
+
+
+def write_whole(path: Path, content: str | bytes) -> None:
+    """Write a file so that a reader sees the old content or the new one, never a part.
+
+    Raises:
+        FileWriteError: the disk is full or broken, or the folder cannot be written.
+    """
+    with writing_whole(path) as file:
+        file.write(content.encode() if isinstance(content, str) else content)
+
+
+def link_whole(path: Path, source: Path) -> None:
+    """Give a file a second name that is still free. Where there are no hard links, copy it.
+
+    Raises:
+        FileWriteError: the disk is full or broken, or the folder cannot be written.
+    """
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.hardlink_to(source)
+    except OSError:
+        write_whole(path, source.read_bytes())
+
+
+@contextmanager
+def writing_whole(path: Path) -> Iterator[BinaryIO]:
+    """Yield a file that replaces `path` if the block succeeds.
+
+    Raises:
+        FileWriteError: the disk is full or broken, or the folder cannot be written.
+    """
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        descriptor, temporary = tempfile.mkstemp(".unfinished", ".quorumlab-", path.parent)
+        try:
+            with os.fdopen(descriptor, "wb") as file:
+                yield file
+            fault_point("write.file")
+            Path(temporary).chmod(0o644)
+            if _MAY_WRITE.get()(Path(temporary), path):
+                Path(temporary).replace(path)
+            else:
+                Path(temporary).unlink()
+        except BaseException:
+            Path(temporary).unlink(missing_ok=True)
+            raise
+    except OSError as error:
+        raise FileWriteError(place=path, reason=error.strerror or error) from error

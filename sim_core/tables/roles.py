@@ -1,0 +1,149 @@
+"""Decide which columns of a table are points, seeds, identifiers and metrics."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.cells import Cells
+from quorumlab.sim_core.tables.files import FILE
+from quorumlab.sim_core.tables.layouts import Layout, named
+from quorumlab.sim_core.tables.points import points_of, text_settings
+from quorumlab.sim_core.tables.request import NONE, ROW, Request
+from quorumlab.sim_core.tables.structure import Structure
+from quorumlab.sim_core.text.messages import listed
+
+FEW_FACTORS = 3
+MAX_SETTING_CHARACTERS = 7
+
+
+@dataclass(frozen=True)
+class Roles:
+    """The columns of a table by their meaning."""
+
+    points: list[str]
+    seeds: list[str]
+    """Runs are paired if they agree in these."""
+    runs: list[str]
+    """Rows belong to one run if they agree in these, and in the point."""
+    settings: list[str]
+    """Parameters that vary, as far as the table tells them from metrics."""
+    metrics: list[str]
+    """The metrics to compare by default."""
+    presumed: list[str]
+    """Columns with numbers that look like settings, where a tool does not mark these."""
+    state: str | None
+    declared: list[str]
+    """The columns that the tool marks as parameters."""
+    has_run_number: bool
+    """Whether a column is meant to number the runs, even if it has one value."""
+
+    @property
+    def options(self) -> str:
+        """The options that choose these points and seeds."""
+        seeds = ["--seed", ",".join(self.seeds)] if self.seeds else []
+        return shlex.join(["--point", ",".join(self.points) or NONE, *seeds])
+
+
+def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
+    """Return the roles of the columns.
+
+    Raises:
+        UserError: a column is unknown, or the points are not obvious.
+    """
+    is_one_point = request.points == (NONE,) and not cells.find(NONE)
+    is_by_row = request.runs == (ROW,) and not cells.find(ROW)
+    points = [] if is_one_point else cells.columns(request.points)
+    seeds, chosen = cells.columns(request.seeds), [] if is_by_row else cells.columns(request.runs)
+    taken = {*points, *seeds, *chosen, *map(cells.find, request.metrics)}
+    free = [name for name in cells.names if name not in taken]
+    state = next((name for name in named(layouts.STATES, free) if _is_state(cells, name)), None)
+    declared = _settings(cells, layout)
+    ignored = named(f"{layouts.IDENTIFIERS}|{layout.run}|{layout.ignored}", free)
+    ignored += [name for name in named(layouts.ROW_NAMES, free) if name in cells.numeric]
+    rest = [name for name in free if name not in (*ignored, state)]
+    presumed = []
+    if layout.has_optional_settings and not declared:
+        presumed = [name for name in rest if name in cells.numeric and _has_levels(cells, name)]
+    pairing = _varying(cells, named(f"{layouts.SEEDS}|{layouts.BLOCKS}", free))
+    numbers = [name for name in named(layout.run, free) if name not in pairing]
+    runs = list(dict.fromkeys([*seeds, *chosen] if chosen else [*seeds, *numbers, *pairing]))
+    marked = (*declared, *presumed, *text_settings(cells, rest, runs))
+    settings = _varying(cells, [name for name in rest if name in marked])
+    if not request.points:
+        points = named(layout.point, free) or [name for name in settings if name in declared]
+        if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():
+            raise UserError(
+                "no two runs have the same settings, so there are no replicates to test. To group "
+                f"the runs by some settings, pass these as --point, from: {listed(points)}"
+            )
+        if not points and not (layout.settings_between and declared):
+            points = points_of(cells, request, rest, free, runs)
+        seeds = seeds or [name for name in pairing if name not in points]
+    runs = [name for name in runs if name not in points]
+    if FILE in free and not chosen and _tells_runs_apart(cells, [*points, *runs]):
+        runs.append(FILE)
+    return Roles(
+        points=points,
+        seeds=seeds,
+        runs=runs,
+        settings=[name for name in settings if name not in points],
+        metrics=[
+            n for n in rest if n in cells.numeric and n not in (*declared, *presumed, *points)
+        ],
+        presumed=presumed,
+        state=state,
+        declared=declared,
+        has_run_number=bool(chosen or numbers),
+    )
+
+
+def _tells_runs_apart(cells: Cells, keys: list[str]) -> bool:
+    """Return whether several files have rows of the same point and run number."""
+    return cells.n_files > 1 and Structure(cells.frame, cells.decimal).varies(FILE, keys)
+
+
+def _varying(cells: Cells, names: Sequence[str]) -> list[str]:
+    return [name for name in names if cells.frame[name].nunique() > 1]
+
+
+def _has_levels(cells: Cells, name: str) -> bool:
+    """Return whether a column repeats a few short values, other than those of an event."""
+    levels = set(cells.frame[name]) - {""}
+    is_short = max(map(len, levels)) <= MAX_SETTING_CHARACTERS
+    return is_short and 3 * len(levels) <= len(cells.frame) and levels != {"0", "1"}
+
+
+def _is_state(cells: Cells, name: str) -> bool:
+    words = {word.lower() for word in cells.frame[name].unique()} - {""}
+    return bool(words) and words <= {*layouts.FINISHED, *layouts.UNFINISHED, *layouts.FAILED}
+
+
+def _settings(cells: Cells, layout: Layout) -> list[str]:
+    """Return the columns that the tool marks as parameters."""
+    names = cells.names
+    if cells.settings:
+        return list(cells.settings)
+    if layout.settings_prefix:
+        return [name for name in names if name.lower().startswith(layout.settings_prefix)]
+    if layout.settings_between:
+        first, last = (names.index(named(mark, names)[0]) for mark in layout.settings_between)
+        return names[first + 1 : last]
+    if layout.settings_after:
+        later = names[names.index(named(layout.settings_after, names)[0]) + 1 :]
+        return _grid_columns(cells, later, named(layout.run, names), named("iteration", names))
+    return []
+
+
+def _grid_columns(cells: Cells, later: list[str], run: list[str], repeat: list[str]) -> list[str]:
+    """Return the first columns of `later` whose combinations occur once in each repetition."""
+    runs = cells.frame.drop_duplicates(run, keep="last")
+    for n in range(len(later)):
+        if not runs.duplicated([*repeat, *later[:n]]).any():
+            factors = [name for name in later[:n] if not named(layouts.SEEDS, [name])]
+            n_points = len(runs.drop_duplicates(factors)) if factors else 1
+            return later[:n] if n_points <= runs.groupby(repeat).size().max() else []
+    return []

@@ -1,0 +1,383 @@
+"""Make the runs of a table, and point out its likely mistakes."""
+
+from __future__ import annotations
+
+import math
+import shlex
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from statistics import median
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.outcomes import with_outcomes
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
+from quorumlab.sim_core.metrics.names import PREFIX as NAMED_TWICE
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.cells import PREFIX, Cells
+from quorumlab.sim_core.tables.files import PART
+from quorumlab.sim_core.tables.keys import (
+    n_runs,
+    with_keys,
+    without_blank_rows,
+    without_parents,
+)
+from quorumlab.sim_core.tables.layouts import Layout, layout_of, named
+from quorumlab.sim_core.tables.long import with_a_column_per_metric, without_summaries
+from quorumlab.sim_core.tables.numbers import is_missing, is_number, number_in, numbers_of
+from quorumlab.sim_core.tables.reading import Reading, reading_of
+from quorumlab.sim_core.tables.request import ROW, Request
+from quorumlab.sim_core.tables.roles import Roles, roles_of
+from quorumlab.sim_core.tables.row_numbers import without_row_numbers
+from quorumlab.sim_core.tables.steps import Reduced, clash, reduce_rows
+from quorumlab.sim_core.tables.structure import Structure
+from quorumlab.sim_core.tables.wide import long_form
+from quorumlab.sim_core.text.messages import listed
+
+OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
+"""An outlier is this many times as far from the median as any other run of its point."""
+NEAR = 0.1
+"""Within this share of the median, a value is no typing error, however closely the others agree."""
+MAX_ROWS_NAMED, MAX_VALUES_NAMED = 6, 3
+MIN_RUNS_FOR_STRAY = 3
+ALL = "all runs"
+NOT_SIMULATED = RunRecord(
+    run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
+    steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
+    metrics={}, wall_seconds=0.0, claimed_at=0.0, config={},
+)  # fmt: skip
+"""What a row of a table leaves open."""
+
+
+@dataclass(frozen=True)
+class TableResults:
+    """The runs in a table, and how it was read."""
+
+    runs: list[RunRecord]
+    metrics: list[str]
+    seeds: list[str]
+    """Columns that pair the runs."""
+    n_folds: int | None
+    """Number of folds, if the runs are those of a cross-validation."""
+    notes: list[str]
+    warnings: list[str]
+
+    @property
+    def labels(self) -> list[str]:
+        """Labels of the points, in order of first appearance."""
+        return list(dict.fromkeys(run.label for run in self.runs))
+
+
+def results_of_table(cells: Cells, request: Request) -> TableResults:
+    """Return the runs in a table.
+
+    Raises:
+        UserError: a column is missing, incomplete or not numeric, or rows are ambiguous.
+    """
+    whole, cells = cells, without_blank_rows(without_row_numbers(cells, request))
+    cells = without_summaries(with_a_column_per_metric(cells, request))
+    layout = layout_of(cells.names)
+    if layout.refusal:
+        raise UserError(f"this is {layout.name}. {layout.refusal}")
+    cells, request = long_form(without_parents(cells, layout), layout, request)
+    roles = roles_of(cells, layout, request)
+    how = [layout.name, *cells.how]
+    cells, left_out = with_keys(cells, layout, roles)
+    for name in filter(None, map(cells.find, request.metrics)):
+        if name not in cells.numeric:
+            numbers_of(cells.frame[name], cells.decimal)  # names the cell that is no number
+    reading = reading_of(cells, roles, request)
+    results, presumed = _results(cells, roles, reading)
+    if not (metrics := list(request.metrics or results)):
+        raise _no_result(whole, roles, request)
+    passes = {m: t for m in metrics if not cells.find(m) and (t := parse_threshold(m))}
+    needed = dict.fromkeys(passes[m].metric if m in passes else m for m in metrics)
+    reduced = reduce_rows(cells, roles, reading, list(needed))
+    for name, threshold in passes.items():
+        found = map(threshold.evaluate, reduced.values[threshold.metric])
+        reduced.values[name] = [math.nan if value is None else value for value in found]
+    has_chance = _replicates_differ(reduced.rows, roles.points, results)
+    runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
+    if has_draws := {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]:
+        runs = _with_draws(runs, cells)
+    if not request.metrics:
+        runs = _with_outcomes(runs, cells, roles, reading)
+    notes = [f"{reduced.notes[0]}; {_design(runs)}"]
+    told = [outcome.name for outcome in runs[0].meanings.outcomes] or metrics
+    has_last_values = not reduced.courses.keys().isdisjoint(told)
+    how += [*reduced.notes[1:], reduced.on_last_step if has_last_values else ""]
+    if how := [note for note in how if note]:
+        notes.append(f"read as: {'; '.join(how)}")
+    if not request.points:
+        notes.append(f"assumed {roles.options}")
+    if presumed and not request.metrics:
+        shown = [_with_values(reduced.rows, name) for name in presumed]
+        notes.append(f"taken for settings: {listed(shown)}. To compare one, pass --metric")
+    if reading.may_pair and not roles.seeds:
+        name = reading.may_pair[0]
+        notes.append(
+            f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
+        )
+    if request.columns and not roles.seeds:
+        notes.append(
+            f"if the cells of a row share their inputs or random numbers, pass --seed {ROW}"
+        )
+    folds = named(layouts.FOLDS, roles.runs)
+    n_folds = reduced.rows[folds[0]].nunique() if folds else 0
+    warnings = [
+        *reading.warnings,
+        *reduced.warnings,
+        *(() if has_draws else _unused_columns(cells, reduced.rows, roles, reading, request)),
+        *_doubtful_values(runs, metrics),
+    ]
+    return TableResults(
+        runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
+    )
+
+
+def _no_result(cells: Cells, roles: Roles, request: Request) -> UserError:
+    """Return the error for a table in which no column is left to compare."""
+    keys = (*roles.points, *roles.runs, *roles.declared)
+    taken = [name for name in cells.numeric if name not in keys]
+    if not taken:
+        return UserError(
+            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
+        )
+    asked = replace(request, command=(*request.command, "--metric", taken[-1]))
+    return UserError(
+        f"the table has no evident result, because its numbers in {listed(taken)} seem to count or "
+        f"identify rows, runs or steps.\n  if {taken[-1]} is a result:\n    "
+        f"{asked.with_options(roles.points, roles.seeds, request.runs)}"
+    )
+
+
+def _with_outcomes(
+    runs: Sequence[RunRecord], cells: Cells, roles: Roles, reading: Reading
+) -> list[RunRecord]:
+    """Return the runs with the outcomes that suit their columns. A run's id is its place among the table's runs."""
+
+    def evaluate(names: Sequence[str]) -> list[Metrics]:
+        of_steps = [name for name in names if name == LENGTH or parse_expression(name, cells.names)]
+        values = reduce_rows(cells, roles, reading, of_steps).values if of_steps else {}
+        rows = ({name: own[int(run.run_id)] for name, own in values.items()} for run in runs)
+        return [
+            {k: None if math.isnan(v) or run.state != "finished" else v for k, v in row.items()}
+            for run, row in zip(runs, rows, strict=True)
+        ]
+
+    return with_outcomes(runs, evaluate, open_metrics=runs[0].meanings.named)
+
+
+def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
+    """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn."""
+    names, shape = cells.names, Structure(cells.frame, cells.decimal)
+    settings = names[names.index("label") + 1 : names.index("replicate")]
+    drawn = [name for name in settings if shape.varies(name, ["label"])] or ["draw"]
+    rows = cells.frame.to_dict("index")
+    return [
+        replace(
+            run,
+            seed=0,
+            replicate=int(float(row["replicate"])),
+            draw=int(float(row["draw"])),
+            drawn={name: _value(row[name]) for name in drawn},
+        )
+        for run in runs
+        for row in [rows[run.number]]
+    ]
+
+
+def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], list[str]]:
+    """Return the columns to compare by default, and those with numbers that are taken for settings.
+
+    A column is a setting if the point alone decides it, or the seed alone. If that leaves nothing,
+    the runs are copies, and all columns count.
+    """
+    shape, points = Structure(cells.frame, cells.decimal), roles.points
+    counting = [
+        reading.step,
+        *reading.members,
+        *reading.bookkeeping,
+        *named(layouts.STEPS, roles.metrics),
+    ]
+    names = [name for name in roles.metrics if name not in counting and not name.startswith(PART)]
+    if reading.step:  # a second count of the steps
+        clocks = named(f"{layouts.COUNTERS}|.*_steps", names)
+        names = [name for name in names if name not in clocks or shape.varies(name, [reading.step])]
+    names = [name for name in names if not _is_copy(cells, name, names, roles.declared)]
+    if "ledger_head" in cells.names:  # its settings are marked
+        return names, roles.presumed
+    is_paired = roles.seeds and shape.varies(roles.points[0], roles.seeds) if points else False
+    fixed = [
+        name
+        for name in names
+        if not shape.varies(name, points if not roles.declared else ())
+        or (is_paired and not roles.declared and not shape.varies(name, roles.seeds))
+    ]
+    if len(fixed) == len(names):
+        fixed = [name for name in fixed if not shape.varies(name)]
+        fixed = fixed if len(fixed) < len(names) else []
+    return [name for name in names if name not in fixed], [*roles.presumed, *fixed]
+
+
+def _is_copy(cells: Cells, name: str, results: Sequence[str], settings: Sequence[str]) -> bool:
+    """Return whether a column repeats a result or a setting of the same name, as `seed.1` may."""
+    result, setting = name.removeprefix(NAMED_TWICE), name.removesuffix(".1")
+    if result != name and result in results:
+        return cells.frame[name].equals(cells.frame[result])
+    if setting != name and setting in settings:
+        shape = Structure(cells.frame, cells.decimal)
+        return bool((shape.numbers(name) == shape.numbers(setting)).all())
+    return False
+
+
+def _with_values(rows: pd.DataFrame, name: str) -> str:
+    """Return the name of a column, with its values if it has a few."""
+    values = rows[name].unique().tolist()
+    return f"{name} ({' or '.join(values)})" if 1 < len(values) <= MAX_VALUES_NAMED else name
+
+
+def _replicates_differ(rows: pd.DataFrame, points: Sequence[str], results: Sequence[str]) -> bool:
+    shape = Structure(rows, None)
+    return any(shape.varies(n, points) for n in results if not named(layouts.TIMINGS, [n]))
+
+
+def _design(runs: Sequence[RunRecord]) -> str:
+    """Say how many points there are, with how many runs."""
+    sizes = Counter(run.label for run in runs).values()
+    each = (
+        n_runs(max(sizes))
+        if min(sizes) == max(sizes)
+        else f"{min(sizes):,} to {n_runs(max(sizes))}"
+    )
+    return (
+        f"one point with {each}" if len(sizes) == 1 else f"{len(sizes):,} points with {each} each"
+    )
+
+
+def _runs(
+    reduced: Reduced, roles: Roles, layout: Layout, details: dict[str, bool]
+) -> list[RunRecord]:
+    scores = named(layout.scores, reduced.values)
+    meanings = Meanings(dict.fromkeys(scores, Metric(Direction.HIGHER)), tuple(reduced.values))
+    rows = reduced.rows
+    seeds = rows.groupby(roles.seeds).ngroup().tolist() if roles.seeds else range(len(rows))
+    states = rows[roles.state].str.lower().tolist() if roles.state else [""] * len(rows)
+    factors = [PREFIX.sub("", name, 1) if PREFIX.match(name) else name for name in roles.points]
+    settings = [_values_of(rows[name].unique().tolist()) for name in roles.points]
+    runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
+    for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
+        state = _state(states[index])
+        values = {metric: column[index] for metric, column in reduced.values.items()}
+        point = {f: own[level] for f, own, level in zip(factors, settings, levels, strict=True)}
+        run = replace(
+            NOT_SIMULATED,
+            run_id=str(index),
+            label=",".join(levels) or ALL,
+            seed=seeds[index],
+            metrics={
+                m: None if math.isnan(v) or state != "finished" else v for m, v in values.items()
+            },
+            number=row,
+            state=state,
+            point=point,
+            config={"parameters": point},
+            meanings=meanings,
+            details=details,
+            courses={m: c for m, own in reduced.courses.items() if (c := own[index])},
+        )
+        position, earlier = runs.get((run.label, run.seed), (index, None))
+        if earlier is None or _is_empty(earlier):  # a failed run may have been repeated
+            runs[run.label, run.seed] = index, run
+        elif not _is_empty(run):
+            what = f"both belong to point {run.label} with the same {listed(roles.seeds)}"
+            raise clash(rows.iloc[[position, index]], what)
+    return [run for _, run in runs.values()]
+
+
+def _is_empty(run: RunRecord) -> bool:
+    return all(value is None for value in run.metrics.values())
+
+
+def _state(word: str) -> str:
+    if word in layouts.FAILED:
+        return "failed"
+    return word if word in layouts.UNFINISHED else "finished"
+
+
+def _values_of(levels: Sequence[str]) -> dict[str, float | str | None]:
+    """Return the value of each level of a setting. Among numbers, `None` and `NA` are no texts.
+
+    >>> _values_of(["3", "NA"]), _values_of(["auto", "None"])
+    ({'3': 3, 'NA': None}, {'auto': 'auto', 'None': 'None'})
+    """
+    values: dict[str, float | str | None] = {level: _value(level) for level in levels}
+    texts = [level for level, value in values.items() if isinstance(value, str)]
+    if len(texts) == 1 < len(levels) and is_missing(texts[0]):
+        values[texts[0]] = None
+    return values
+
+
+def _value(cell: str) -> float | str:
+    number = number_in(cell, ".")
+    if number is None or math.isnan(number):
+        return cell
+    return int(number) if number.is_integer() else number
+
+
+def _unused_columns(
+    cells: Cells, rows: pd.DataFrame, roles: Roles, reading: Reading, request: Request
+) -> Iterator[str]:
+    """Yield warnings about columns that make the rows of a point more than plain replicates."""
+    shape, whole = Structure(rows, None), Structure(cells.frame, None)
+    mixed = [name for name in roles.settings if shape.varies(name, roles.points)]
+    if reading.runs is not None:  # what changes within a run is no setting
+        mixed = [name for name in mixed if not whole.varies(name, [*roles.points, *reading.runs])]
+    if mixed:
+        yield (
+            f"runs of one point differ in {listed(mixed)}, but count as replicates. "
+            "Add settings to --point, or to --seed to pair by them"
+        )
+    if roles.points and median(shape.sizes(roles.points)) >= MIN_RUNS_FOR_STRAY:
+        for row in rows.index[~rows.duplicated(roles.points, keep=False)][:MAX_ROWS_NAMED]:
+            yield f"data row {row} is the only run of its point. Check its {listed(roles.points)}"
+    for name in [] if request.metrics else cells.names:
+        is_unused = name not in (*cells.numeric, *roles.points, *roles.runs, *reading.members)
+        if is_unused and not named(layouts.IDENTIFIERS, [name]) and any(map(is_number, rows[name])):
+            yield f"column {name!r} is not compared, because most of its cells are not numbers"
+
+
+def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[str]:
+    """Yield warnings about cells without a value, two spellings of a point, and extreme outliers."""
+    points: dict[str, list[RunRecord]] = {}
+    for run in runs:
+        points.setdefault(run.label, []).append(run)
+    for metric in metrics:
+        empty = sorted(
+            {r.number for r in runs if r.state == "finished" and r.metrics[metric] is None}
+        )
+        if empty:
+            rest = len(empty) - MAX_ROWS_NAMED
+            rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED])) + f" and {rest} more" * (rest > 0)
+            yield f"{metric} has no value in data row{'s' * (len(empty) > 1)} {rows}"
+    spellings: dict[object, str] = {}
+    for label, own in points.items():
+        first = spellings.setdefault(tuple(map(_value, label.lower().split(","))), label)
+        if first != label:
+            yield f"{first} and {label} count as two points. If they are one, spell them alike"
+        for metric in metrics:
+            given = ((run.number, run.metrics[metric]) for run in own)
+            values = {row: v for row, v in given if v is not None and math.isfinite(v)}
+            if len(values) < MIN_RUNS_FOR_OUTLIER:
+                continue
+            centre = median(values.values())
+            *_, (second, _), (largest, row) = sorted(
+                (abs(v - centre), r) for r, v in values.items()
+            )
+            if largest > OUTLIER_FACTOR * second > 0 and largest > NEAR * abs(centre):
+                yield f"data row {row}: {metric} is {values[row]:g}, far from the other runs of {label}"

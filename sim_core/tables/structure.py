@@ -1,0 +1,185 @@
+"""What the values of a column show about its part in a table, whatever its name."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+
+import numpy as np
+import pandas as pd
+from numpy.typing import NDArray
+
+from quorumlab.sim_core.analysis.events import Values, scale_of
+from quorumlab.sim_core.tables import layouts
+from quorumlab.sim_core.tables.layouts import named
+from quorumlab.sim_core.tables.numbers import number_in
+
+Codes = NDArray[np.intp]
+MOST = 0.6
+MANY_MEMBERS, MIN_REPEATS, MAX_LEVELS = 10, 3, 8
+MIN_FOR_ORDER = 8
+EVIDENT = 1e-4
+"""Level of the tests that tell rows which belong together from independent ones."""
+
+
+class Structure:
+    """The columns of a table as groups of rows."""
+
+    def __init__(self, frame: pd.DataFrame, decimal: str | None) -> None:
+        self._frame, self._decimal = frame, decimal or "."
+        self._codes: dict[tuple[str, ...], Codes] = {}
+
+    def codes(self, names: Sequence[str]) -> Codes:
+        """Return a number for each row, which rows share if they agree in these columns."""
+        key = tuple(names)
+        if key not in self._codes:
+            codes = np.zeros(len(self._frame), dtype=np.intp)
+            if len(key) == 1:
+                codes = pd.factorize(self._frame[key[0]])[0]
+            elif key:
+                last = self.codes(key[-1:])
+                codes = pd.factorize(self.codes(key[:-1]) * (last.max() + 1) + last)[0]
+            self._codes[key] = codes
+        return self._codes[key]
+
+    def n_groups(self, names: Sequence[str]) -> int:
+        """Return the number of different combinations in these columns."""
+        return int(self.codes(names).max()) + 1
+
+    def sizes(self, names: Sequence[str]) -> NDArray[np.intp]:
+        """Return the number of rows of each group."""
+        return np.bincount(self.codes(names))
+
+    def is_key(self, names: Sequence[str]) -> bool:
+        """Return whether no two rows agree in these columns."""
+        return self.n_groups(names) == len(self._frame)
+
+    def varies(self, name: str, within: Sequence[str] = ()) -> bool:
+        """Return whether a column has several values in any group of rows."""
+        return self.n_groups([*within, name]) > self.n_groups(within)
+
+    def numbers(self, name: str) -> Values:
+        """Return a column as numbers, with NaN for other cells."""
+        codes, cells = pd.factorize(self._frame[name])
+        return np.array([number_in(cell, self._decimal) for cell in cells], np.float64)[codes]
+
+    def is_whole(self, name: str) -> bool:
+        """Return whether every cell of a column is a whole number."""
+        numbers = self.numbers(name)
+        return bool(np.isfinite(numbers).all() and (numbers % 1 == 0).all())
+
+    def n_blocks(self, names: Sequence[str]) -> int:
+        """Return the number of stretches of rows that agree in these columns."""
+        return 1 + int(np.count_nonzero(np.diff(self.codes(names))))
+
+    def recurs(self, name: str, groups: Sequence[str]) -> bool:
+        """Return whether most groups have the same several values of a column, as often each.
+
+        Results differ from run to run. Settings and steps do not.
+        """
+        if self.n_groups(groups) < 2 or not self.varies(name, groups):
+            return False
+        marks = np.random.default_rng(0).integers(2**40, size=self.n_groups([name]))
+        sums = np.zeros(self.n_groups(groups), dtype=np.int64)
+        np.add.at(sums, self.codes(groups), marks[self.codes([name])])
+        ((usual, n_alike),) = Counter(sums.tolist()).most_common(1)
+        levels = np.unique(self.codes([name])[sums[self.codes(groups)] == usual])
+        return n_alike >= max(2, MOST * len(sums)) and len(levels) > MOST * self.n_groups([name])
+
+    def is_planned(self, name: str, points: Sequence[str]) -> bool:
+        """Return whether numbers that vary within points look chosen, and not measured.
+
+        They do if a few of them are often repeated: in stretches of rows, or with gaps between them.
+        """
+        sizes, n_pairs = self.sizes([*points, name]), self.n_groups([*points, name])
+        if n_pairs < 2 * MOST * self.n_groups(points) or np.median(sizes) < MIN_REPEATS:
+            return False
+        levels = np.unique(self.numbers(name))
+        is_blocked = self.n_blocks([*points, name]) == n_pairs and sizes.min() >= MIN_REPEATS
+        has_gaps = len(levels) <= MAX_LEVELS and bool((np.diff(levels) != 1).all())
+        is_event = set(levels.tolist()) <= {0, 1}
+        is_even = self.sizes([name]).min() >= max(MIN_REPEATS, self.sizes([name]).max() / 4)
+        return self.is_laid_out(name) or (not is_event and is_blocked) or (has_gaps and is_even)
+
+    def is_laid_out(self, name: str) -> bool:
+        """Return whether a column repeats its values as a loop would: in blocks, or in turn."""
+        codes, sizes = self.codes([name]), self.sizes([name])
+        if len(sizes) < 2 or sizes.min() < 2 or len(codes) < 3 * len(sizes):
+            return False
+        stretches = codes[np.flatnonzero(np.diff(codes, prepend=-1))]
+        is_in_turn = (stretches == np.arange(len(stretches)) % len(sizes)).all()
+        lengths = np.diff(np.flatnonzero(np.diff(codes, prepend=-1, append=-1)))
+        return bool(is_in_turn and lengths.min() >= MOST * lengths.max())
+
+    def is_shuffled(self, name: str, runs: Sequence[str]) -> bool:
+        """Return whether the rows of each run are together, and a column jumps about in them."""
+        n_pairs = self.n_groups([*runs, name])
+        is_together = self.n_blocks([*runs, name]) <= 2 * n_pairs
+        has_stretches = 2 * self.n_blocks(runs) <= n_pairs or not runs
+        return not is_together and has_stretches and not self.is_laid_out(name)
+
+    def counts(self, name: str, groups: Sequence[str]) -> bool:
+        """Return whether a column starts alike in all groups of rows, and mostly rises evenly."""
+        values = self.numbers(name)
+        own = pd.Series(values).groupby(self.codes(groups))
+        gaps = np.diff(np.unique(values[np.isfinite(values)]))
+        if not len(gaps) or own.min().nunique() > 1:
+            return False
+        return bool(own.nunique().min() > len(gaps) or np.isclose(gaps, gaps[0]).mean() > 0.8)
+
+    def counts_by_one(self, name: str) -> bool:
+        """Return whether a column has the whole numbers from 0 or 1 on."""
+        levels = np.unique(self.numbers(name))
+        return levels[0] in (0, 1) and bool((np.diff(levels) == 1).all())
+
+    def is_swept(self, name: str) -> bool:
+        """Return whether a column rises or falls from each row to the next, too often for chance."""
+        changes = np.diff(self.numbers(name))
+        is_even = len(changes) > 2 and bool(np.allclose(changes, changes[0]))
+        return (is_even or len(changes) > 4) and bool((changes > 0).all() or (changes < 0).all())
+
+    def is_member(self, name: str) -> bool:
+        """Return whether a column names customers, agents or others of which a run has many."""
+        if named(layouts.MEMBERS, [name]):
+            return True
+        is_numbered = re.match(rf"({layouts.BEINGS})[ _-]?\d", self._frame[name].iloc[0].lower())
+        is_named = bool(is_numbered or named(layouts.BEINGS, [name]))
+        return is_named and self.n_groups([name]) >= MANY_MEMBERS
+
+    def follows_itself(self, name: str, groups: Sequence[str]) -> bool:
+        """Return whether each value is close to the one before, as in a series or a queue.
+
+        A column by which the rows are sorted shows nothing.
+        """
+        from scipy.special import ndtr
+
+        values = pd.Series(self.numbers(name)).dropna()
+        own = values.groupby(self.codes(groups)[values.index])
+        changes = own.diff().dropna()
+        if len(changes) < MIN_FOR_ORDER or (changes >= 0).all() or (changes <= 0).all():
+            return False
+        ranks = own.rank() - (own.transform("size") + 1) / 2
+        before = ranks.groupby(self.codes(groups)[values.index]).shift()
+        correlation = (ranks * before).sum() / (ranks**2).sum()
+        return bool(ndtr(-correlation * np.sqrt(len(changes))) < EVIDENT)
+
+    def has_clusters(self, name: str, points: Sequence[str], by: str) -> bool:
+        """Return whether rows of a point with the same `by` are alike, beyond what all points share."""
+        from scipy.special import fdtrc
+
+        table = pd.DataFrame({"point": self.codes(points), "by": self.codes([by])})
+        table = table.assign(x=self.numbers(name)).replace([np.inf, -np.inf], np.nan).dropna()
+        table["x"] /= scale_of(table["x"].to_numpy())
+        cells = table.groupby(["point", "by"])["x"]
+        means = cells.agg(["mean", "size"]).reset_index()
+        rest = means["mean"] - means.groupby("point")["mean"].transform("mean")
+        between, within = len(means) - means["point"].nunique(), len(table) - len(means)
+        if len(means) == means["point"].nunique() * means["by"].nunique() > means["by"].nunique():
+            rest -= rest.groupby(means["by"]).transform("mean")
+            between -= means["by"].nunique() - 1
+        noise = ((table["x"] - cells.transform("mean")) ** 2).sum()
+        if min(between, within) < 1 or not noise:
+            return False
+        ratio = (rest**2 * means["size"]).sum() / between / (noise / within)
+        return bool(fdtrc(between, within, ratio) < 100 * EVIDENT)

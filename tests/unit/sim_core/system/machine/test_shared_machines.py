@@ -1,0 +1,99 @@
+"""A job has only a part of its machine, and shares its disks with other machines."""
+
+import os
+import sys
+from collections import namedtuple
+from types import SimpleNamespace
+
+import psutil
+import pytest
+import yaml
+
+from quorumlab.sim_core.system.machine.operating_system import memory_use, usable_processors
+from quorumlab.sim_core.text.yaml_limits import open_yaml
+from quorumlab.sim_core.user_models.model_process.forking import obstacle_to_fork, sockets
+from quorumlab.sim_core.versions import copies
+from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage
+
+
+@pytest.mark.parametrize(
+    ("membership", "files"),
+    [
+        (
+            "0::/slurm/job_7/step_0",
+            {
+                "slurm/job_7/step_0/memory.max": "max",
+                "slurm/job_7/memory.max": "4000000",
+                "slurm/job_7/memory.current": "3000000",
+                "slurm/job_7/memory.stat": "anon 1\ninactive_file 2000000",
+                "slurm/cpu.max": "100000 100000",
+            },
+        ),
+        (
+            "5:cpu,cpuacct:/job_7\n4:memory:/job_7/step_0",
+            {
+                "memory/job_7/memory.limit_in_bytes": "4000000",
+                "memory/job_7/memory.usage_in_bytes": "1000000",
+                "cpu/job_7/cpu.cfs_quota_us": "50000",
+                "cpu/job_7/cpu.cfs_period_us": "100000",
+            },
+        ),
+    ],
+)
+def test_limits_of_a_job_are_found_in_its_own_control_group(tmp_path, membership, files):
+    for name, text in (files | {"own": membership}).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert memory_use(tmp_path, tmp_path / "own") == (1_000_000, 4_000_000)
+    assert usable_processors(tmp_path, tmp_path / "own") == 1
+
+
+def test_processors_of_other_jobs_are_not_counted(monkeypatch):
+    times, now = namedtuple("times", "user idle"), [0]
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: {0}, raising=False)
+    monkeypatch.setattr(psutil, "cpu_times", lambda **_: [times(0, now[0]), times(now[0], 0)])
+    monkeypatch.setattr("time.monotonic", lambda: now[0])
+    usage = ResourceUsage()
+    now[0] = 100
+    assert usage.read()[OTHERS] == 0
+
+
+def test_copies_of_another_machine_are_left_alone(tmp_path, monkeypatch):
+    monkeypatch.setattr(copies, "private_folder", lambda: tmp_path)
+    monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(nodename="node1"))
+    folder, release = copies.new_folder(test_copies_of_another_machine_are_left_alone)
+    release()
+    folder.mkdir()  # as a live copy looks from elsewhere: without a lock
+    assert copies.abandoned() == [folder]
+    monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(nodename="node2"))
+    assert copies.abandoned() == []
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks")
+def test_torch_for_gpus_is_not_forked(monkeypatch):
+    monkeypatch.setattr(f"{obstacle_to_fork.__module__}._holds_lock", lambda: False)
+    torch = SimpleNamespace(version=SimpleNamespace(cuda="12.4"))
+    monkeypatch.setitem(sys.modules, "torch", torch)
+    assert "GPUs" in obstacle_to_fork(sockets())
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("a:\xa01\nb: 2\n", "line 1 has a no-break"),
+        ("a:\xa01\nb:\xa02\nc: 3\n", "line 2 has a no-break"),
+        ("a:\n\tb: 2\n", "line 2 is indented with a tab"),
+        ("a:\n  b:1\n  c: 2\n", "line 2 lacks a space"),
+    ],
+)
+def test_usual_mistakes_in_yaml_are_named(tmp_path, text, advice):
+    (tmp_path / "a.yaml").write_text(text)
+    with pytest.raises(ValueError, match=advice):
+        open_yaml(tmp_path / "a.yaml")
+
+
+@pytest.mark.parametrize("harmless", ["program:\n  a.py:f", "# 10\xa0km", "unit: '10\xa0km'"])
+def test_harmless_line_is_not_blamed_for_another_mistake(tmp_path, harmless):
+    (tmp_path / "a.yaml").write_text(harmless + "\nparameters: {a: [1}")
+    with pytest.raises(yaml.YAMLError, match="but got '}'"):
+        open_yaml(tmp_path / "a.yaml")
