@@ -9,8 +9,8 @@ import pandas as pd
 import streamlit as st
 
 from quorumlab.dashboard import components as ui
-from quorumlab.flows.benchmarks.measuring import PROGRAM_FIGURES
-from quorumlab.flows.benchmarks.reports import FOLDER, history, trend
+from quorumlab.flows.speed.benchmarks.measuring import PROGRAM_FIGURES
+from quorumlab.flows.speed.benchmarks.reports import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.user_models.speed.flame_graph import FLAME_GRAPH

@@ -9,7 +9,7 @@ from rich.console import Console
 
 from quorumlab.dashboard.components import choose_experiment, query, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
-from quorumlab.flows.commands.compare import compare_experiments
+from quorumlab.flows.cli.commands.compare import compare_experiments
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import find_experiment

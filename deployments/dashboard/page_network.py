@@ -19,7 +19,7 @@ from sqlalchemy import select
 
 from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import open_ledger
-from quorumlab.flows.commands.inspect import spec_of
+from quorumlab.flows.cli.commands.inspect import spec_of
 from quorumlab.sim_core.built_in.engine.adversaries import joined_nodes
 from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork

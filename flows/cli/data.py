@@ -22,7 +22,7 @@ data_app = typer.Typer(
 @data_app.command("list")
 def list_datasets(folder: FolderOption = None) -> None:
     """List the known data sets and show which are downloaded."""
-    from quorumlab.flows.commands import data
+    from quorumlab.flows.cli.commands import data
 
     data.list_datasets(folder, Console(highlight=False))
 
@@ -34,7 +34,7 @@ def fetch(
     source: Annotated[str | None, typer.Option("--source", help="URL of a mirror.")] = None,
 ) -> None:
     """Download a data set and verify its checksums."""
-    from quorumlab.flows.commands import data
+    from quorumlab.flows.cli.commands import data
 
     data.fetch(name, to, source, Console(highlight=False))
 
@@ -45,7 +45,7 @@ def check(name: NameArgument, folder: FolderOption = None) -> None:
 
     Exits with code 1 if a file is missing or damaged.
     """
-    from quorumlab.flows.commands import data
+    from quorumlab.flows.cli.commands import data
 
     if not data.check(name, folder, Console(highlight=False)):
         raise typer.Exit(1)

@@ -143,17 +143,17 @@ def run(
     if watch and dry_run:
         raise UserError("--watch runs the experiment, and --dry-run does not. Leave one out")
     if watch:
-        from quorumlab.flows.watch.loop import Watch
+        from quorumlab.flows.cli.watch.loop import Watch
 
         Watch(compose, Console(highlight=False)).run()
         return
     config, points = compose()
     if dry_run:
-        from quorumlab.flows.commands.dry_run import show_dry_run
+        from quorumlab.flows.cli.commands.dry_run import show_dry_run
 
         show_dry_run(config, points, Console(highlight=False))
     else:
-        from quorumlab.flows.commands.run import launch_experiment
+        from quorumlab.flows.cli.commands.run import launch_experiment
 
         launch_experiment(config, points, may_ask=True)
 
@@ -220,7 +220,7 @@ def optimise(
     Repeat the command to resume. Raise optimise.trials to search further.
     """
     _import_shared_libraries()
-    from quorumlab.flows.commands.optimise import optimise as run_optimisation
+    from quorumlab.flows.cli.commands.optimise import optimise as run_optimisation
 
     context.with_resource(searching(config_path, config_dir))
     overrides = _overrides(context, model, python, workspace)
@@ -254,7 +254,7 @@ def calibrate(
     """
     if not dry_run:
         _import_shared_libraries()
-    from quorumlab.flows.commands.calibrate import calibrate as run_calibration
+    from quorumlab.flows.cli.commands.calibrate import calibrate as run_calibration
 
     context.with_resource(searching(config_path, config_dir))
     overrides = _overrides(context, model, python, workspace)
@@ -275,7 +275,7 @@ def resume(
     quorumlab resume steady experiment.replicates=20
     """
     _import_shared_libraries()
-    from quorumlab.flows.commands.run import resume_experiment
+    from quorumlab.flows.cli.commands.run import resume_experiment
 
     resume_experiment(workspace, experiment, overrides=overrides or ())
 
@@ -286,7 +286,7 @@ def status(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Show the progress of experiments and why runs failed."""
-    from quorumlab.flows.commands.inspect import show_experiments, show_runs
+    from quorumlab.flows.cli.commands.inspect import show_experiments, show_runs
     from quorumlab.flows.slurm.status import show_jobs
     from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
     from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
@@ -310,6 +310,6 @@ def logs(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Show what one run printed, and where it failed or stands."""
-    from quorumlab.flows.commands.logs import show_logs
+    from quorumlab.flows.cli.commands.logs import show_logs
 
     show_logs(workspace, run, Console(highlight=False))

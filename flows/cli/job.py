@@ -24,7 +24,7 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
 )
 def job(context: typer.Context, what: str) -> None:
     """Run the job in a folder. `quorumlab.sbatch` gives a name and the arguments of `run` instead."""
-    from quorumlab.flows.commands.job import run_job
+    from quorumlab.flows.cli.commands.job import run_job
     from quorumlab.flows.slurm.jobs import Job, jobs_of
     from quorumlab.flows.slurm.submit import FOR_THIS_JOB
 

@@ -29,7 +29,7 @@ def init(
 
     Without --model, writes a small example. Existing files are kept.
     """
-    from quorumlab.flows.commands.init import init_project
+    from quorumlab.flows.cli.commands.init import init_project
 
     init_project(folder, Console(), model=model, python=python, example=example)
 

@@ -136,7 +136,7 @@ def compare(
     experiments = experiments or []
     no_file = f"there is no file {experiments[0]}" if experiments else "no file is named"
     if any(is_table(name, workspace) for name in experiments):
-        from quorumlab.flows.commands.compare_table import compare_table
+        from quorumlab.flows.cli.commands.compare_table import compare_table
         from quorumlab.sim_core.tables.request import Request
 
         are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
@@ -163,7 +163,7 @@ def compare(
         )
     else:
         expect_unix(f"{no_file}, and comparing experiments")
-        from quorumlab.flows.commands.compare_stored import compare_stored
+        from quorumlab.flows.cli.commands.compare_stored import compare_stored
         from quorumlab.sim_core.ledger.access import opened
 
         asked |= {"across_versions": across_versions, "bands": bands, "group": group}
@@ -212,7 +212,7 @@ def sensitivity(
     Needs design=saltelli (Sobol' indices), design=morris (elementary effects),
     design=one_at_a_time (a tornado), or uncertain inputs.
     """
-    from quorumlab.flows.commands.sensitivity import report_sensitivity
+    from quorumlab.flows.cli.commands.sensitivity import report_sensitivity
 
     report_sensitivity(
         workspace, experiment, metric or [], Console(highlight=False), as_json=as_json
@@ -226,7 +226,7 @@ def export(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Export an experiment as Parquet and JSON, with checksums."""
-    from quorumlab.flows.commands.export import export_experiment
+    from quorumlab.flows.cli.commands.export import export_experiment
 
     export_experiment(workspace, experiment, folder, Console(highlight=False))
 
@@ -246,7 +246,7 @@ def archive(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Pack experiments with their model and data, so that anyone can repeat them."""
-    from quorumlab.flows.commands.archive import archive_experiments
+    from quorumlab.flows.cli.commands.archive import archive_experiments
 
     archive_experiments(
         workspace, experiments, file, Console(highlight=False), include or (), exclude or ()
@@ -278,7 +278,7 @@ def reproduce(
 
     The exit code is 1 if they are different.
     """
-    from quorumlab.flows.commands.reproduce import reproduce_archive
+    from quorumlab.flows.cli.commands.reproduce import reproduce_archive
 
     options = {"every_run": every_run, "install": install, "yes": yes, "no_run": no_run}
     console = Console(highlight=False)
@@ -301,7 +301,7 @@ def publish(
     Use this for experiments that ran without a server.
     Set PREFECT_API_URL to show them in Prefect too.
     """
-    from quorumlab.flows.commands.reconcile import publish_experiments
+    from quorumlab.flows.cli.commands.reconcile import publish_experiments
 
     publish_experiments(workspace, experiment, to, Console(highlight=False))
 
@@ -318,7 +318,7 @@ def verify(
     ] = False,
 ) -> None:
     """Check the hashes of stored results and validate them again."""
-    from quorumlab.flows.commands.inspect import verify_workspace
+    from quorumlab.flows.cli.commands.inspect import verify_workspace
 
     if not verify_workspace(workspace, target, Console(highlight=False), docs=docs):
         raise typer.Exit(1)
@@ -342,15 +342,15 @@ def replay(
     if pdb and script:
         raise UserError("--pdb runs the model, and --script does not. Leave one out")
     if pdb:
-        from quorumlab.flows.commands.replay_debug import debug_run
+        from quorumlab.flows.cli.commands.replay_debug import debug_run
 
         raise typer.Exit(0 if debug_run(workspace, run, Console(highlight=False)) else 1)
     if script:
-        from quorumlab.flows.commands.replay_script import script_of_run
+        from quorumlab.flows.cli.commands.replay_script import script_of_run
 
         print(script_of_run(workspace, run, Console(stderr=True, highlight=False)), end="")
         return
-    from quorumlab.flows.commands.replay import replay_run
+    from quorumlab.flows.cli.commands.replay import replay_run
 
     if not replay_run(workspace, run, Console(highlight=False)):
         raise typer.Exit(1)

@@ -92,7 +92,7 @@ def reconcile(
     Resumes abandoned experiments, publishes missing results to MLflow,
     corrects flow run states in Prefect, and verifies all hash chains.
     """
-    from quorumlab.flows.commands.reconcile import reconcile_workspace
+    from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 
     if not reconcile_workspace(workspace, Console(), dry_run=dry_run, grace_seconds=grace):
         raise typer.Exit(1)
@@ -114,7 +114,7 @@ def clean(
 
         clean_workspace(workspace, Console(), dry_run=dry_run)
         return
-    from quorumlab.flows.commands.delete import delete_named
+    from quorumlab.flows.cli.commands.delete import delete_named
 
     def ask(question: str) -> bool:
         if not sys.stdin.isatty():
@@ -130,7 +130,7 @@ def doctor(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Check that quorumlab works on this machine, and suggest fixes."""
-    from quorumlab.flows.commands.doctor import diagnose
+    from quorumlab.flows.cli.commands.doctor import diagnose
 
     if not diagnose(workspace, Console(), as_json=as_json):
         raise typer.Exit(1)

@@ -116,7 +116,7 @@ def benchmark(
 
     Exits with code 1 if it is slower than --against or --baseline.
     """
-    from quorumlab.flows.commands import benchmark as benchmarks
+    from quorumlab.flows.cli.commands import benchmark as benchmarks
 
     if trend:
         benchmarks.show_trends(workspace, names or [], Console())
@@ -130,7 +130,7 @@ def benchmark(
         before = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
         regressed = benchmarks.show_report(report, Console(), before=before, threshold=threshold)
     elif is_of_a_model:
-        from quorumlab.flows.commands.benchmark_model import benchmark_model
+        from quorumlab.flows.cli.commands.benchmark_model import benchmark_model
         from quorumlab.flows.speed.versions import Rule
 
         given = {
@@ -194,7 +194,7 @@ def profile(
     Takes [bold]KEY=VALUE[/] like run, and runs the first replicate of the first point.
     Nothing is written to the ledger.
     """
-    from quorumlab.flows.commands.profile import profile_run
+    from quorumlab.flows.cli.commands.profile import profile_run
     from quorumlab.flows.config.compose import compose_experiment
     from quorumlab.flows.config.overrides import choose_model
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from quorumlab.flows.benchmarks.measuring import new_report, statistics
-from quorumlab.flows.benchmarks.samples import Sample
+from quorumlab.flows.speed.benchmarks.measuring import new_report, statistics
+from quorumlab.flows.speed.benchmarks.samples import Sample
 from quorumlab.flows.speed.versions import Speed
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.settings import name_of

@@ -19,7 +19,7 @@ from pathlib import Path
 
 import numpy as np
 
-from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
+from quorumlab.flows.speed.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.speed.budget import Budget, OutOfTime, seconds_for_timing
 from quorumlab.flows.speed.differences import expect_own_files
 from quorumlab.flows.speed.profile import profile_of

@@ -38,6 +38,30 @@ MOVED_WHOLE: dict[str, str] = {
     "sim_core.charts": "sim_core.findings.charts",
     "sim_core.folders": "sim_core.system.folders",
     "sim_core.machine": "sim_core.system.machine",
+    "flows.sweep": "flows.deployed.sweep",
+    "flows.study": "flows.deployed.study",
+    "flows.forms": "flows.deployed.forms",
+    "flows.model_form": "flows.deployed.model_form",
+    "flows.prefect_flow": "flows.deployed.prefect_flow",
+    "flows.maintenance": "flows.deployed.maintenance",
+    "flows.run_names": "flows.deployed.run_names",
+    "flows.api": "flows.python.api",
+    "flows.results": "flows.python.results",
+    "flows.batch_results": "flows.python.batch_results",
+    "flows.load_results": "flows.python.load_results",
+    "flows.result_charts": "flows.python.result_charts",
+    "flows.run_data": "flows.python.run_data",
+    "flows.plain_arguments": "flows.python.plain_arguments",
+    "flows.plain_intervention": "flows.python.plain_intervention",
+    "flows.plain_parameters": "flows.python.plain_parameters",
+    "flows.notebook": "flows.python.notebook",
+    "flows.config.imported": "flows.python.imported",
+    "flows.config.model_objects": "flows.python.model_objects",
+    "flows.commands.compare_results": "flows.python.compare_results",
+    "flows.commands": "flows.cli.commands",
+    "flows.watch": "flows.cli.watch",
+    "flows.benchmarks": "flows.speed.benchmarks",
+    "flows.estimates": "flows.speed.estimates",
 }
 """Each old folder or module below `quorumlab`, and its place today. The longest match counts."""
 _NETWORK = "sim_core.built_in.engine"
@@ -56,8 +80,8 @@ _OF_WORKER = {
 }
 MOVED = {
     # The first release had no package `quorumlab`.
-    "flows": ["flows.api"],
-    "flows.api": ["flows.api"],
+    "flows": ["flows.python.api"],
+    "flows.api": ["flows.python.api"],
     "flows.cli": ["flows.cli.main"],
     "sim_core": [],
     "sim_core.adversaries": [f"{_NETWORK}.adversaries"],
@@ -203,9 +227,19 @@ MOVED = {
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {
     "quorumlab.sim_core.model_interface.provenance.ProjectVersions": "sim_core.project_versions",
-    "quorumlab.flows.commands.run.profile_run": "flows.commands.profile",
+    "quorumlab.flows.cli.commands.run.profile_run": "flows.cli.commands.profile",
     "quorumlab.flows.cli.services.benchmark": "flows.cli.speed",
     "quorumlab.flows.cli.services.profile": "flows.cli.speed",
+    **{
+        f"quorumlab.flows.deployed.{name}": "flows.deployed.common"
+        for name in (
+            "compose_for_worker",
+            "run_command",
+            "run_composed",
+            "run_from_form",
+            "tell_flow",
+        )
+    },
 }
 """Each name that has left a module which still exists, and the module that has it now."""
 RENAMED = {

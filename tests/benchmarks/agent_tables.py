@@ -12,7 +12,7 @@ from statistics import median
 
 from pyarrow.dataset import dataset
 
-from quorumlab.flows.benchmarks.samples import measure_program
+from quorumlab.flows.speed.benchmarks.samples import measure_program
 
 MODEL = Path(__file__).with_name("mesa_tools") / "traders.py"
 AGENTS, STEPS = 500, 100

@@ -8,7 +8,7 @@ from functools import partial
 
 from rich.console import Console
 
-from quorumlab.flows.commands.benchmark import Case, benchmark, measure_here
+from quorumlab.flows.cli.commands.benchmark import Case, benchmark, measure_here
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.mesa import AnomalyModel
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork

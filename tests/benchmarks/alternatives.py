@@ -10,7 +10,7 @@ from typing import Any
 import duckdb
 from rich.console import Console
 
-from quorumlab.flows.commands.benchmark import Case, benchmark, measure_here, seconds_of
+from quorumlab.flows.cli.commands.benchmark import Case, benchmark, measure_here, seconds_of
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.built_in.engine.random_streams import Streams

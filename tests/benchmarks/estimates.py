@@ -1,6 +1,6 @@
 """The estimates of dry runs beside the real commands: `python -m tests.benchmarks.estimates [CASE ...]`.
 
-Use it on an idle machine to set the constants of `flows/estimates/totals.py`.
+Use it on an idle machine to set the constants of `flows/speed/estimates/totals.py`.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from pathlib import Path
 
 import psutil
 
-from quorumlab.flows.benchmarks import workloads
-from quorumlab.flows.benchmarks.shapes import scaled, shapes
-from quorumlab.flows.estimates.totals import Cost
+from quorumlab.flows.speed.benchmarks import workloads
+from quorumlab.flows.speed.benchmarks.shapes import scaled, shapes
+from quorumlab.flows.speed.estimates.totals import Cost
 
 MODELS = (Path(workloads.__file__), Path(__file__).with_name("mesa_tools") / "wealth.py")
 UNITS = {"s": 1, "minutes": 60, "hours": 3600, "MB": 1}

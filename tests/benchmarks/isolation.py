@@ -11,7 +11,7 @@ from pathlib import Path
 
 from rich.console import Console
 
-from quorumlab.flows.commands.benchmark import Case, benchmark, measure_here, seconds_of
+from quorumlab.flows.cli.commands.benchmark import Case, benchmark, measure_here, seconds_of
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.flows.environment import workspace_folder

@@ -25,7 +25,7 @@ from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.table import Table
 
-from quorumlab.flows.benchmarks.samples import Sample, measure_program
+from quorumlab.flows.speed.benchmarks.samples import Sample, measure_program
 
 SCRIPTS = Path(__file__).with_name("mesa_tools")
 TOOLS = ("quorumlab", "batch_run", "tune", "hydra")

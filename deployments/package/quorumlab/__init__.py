@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.machinery import ModuleSpec
 
-    from quorumlab.flows.api import Results, calibrate, experiments, load, optimise, run
+    from quorumlab.flows.python.api import Results, calibrate, experiments, load, optimise, run
     from quorumlab.sim_core.errors import UserError
     from quorumlab.sim_core.metrics.meanings import Direction, Metric
     from quorumlab.sim_core.model_interface.model import Model, Note
@@ -65,7 +65,7 @@ __all__ = [
     "run",
 ]
 _HOMES = {
-    "flows.api": ["Results", "calibrate", "experiments", "load", "optimise", "run"],
+    "flows.python.api": ["Results", "calibrate", "experiments", "load", "optimise", "run"],
     "sim_core.errors": ["UserError"],
     "sim_core.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 import quorumlab
-from quorumlab.flows import api
+from quorumlab.flows.python import api
 from tests.support.docs.pages import ROOT
 
 QUICK = ("executor=inline", "tracking=off", "output.plots=false", "isolation=none")

@@ -21,10 +21,10 @@ from sqlalchemy import text
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.search_path import CONF
-from quorumlab.flows.maintenance import benchmark, canary, reconcile
-from quorumlab.flows.prefect_flow import experiment
+from quorumlab.flows.deployed.maintenance import benchmark, canary, reconcile
+from quorumlab.flows.deployed.prefect_flow import experiment
+from quorumlab.flows.deployed.sweep import compare, quickstart, sweep
 from quorumlab.flows.services.plain_forms import plain_form
-from quorumlab.flows.sweep import compare, quickstart, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from tests.support.docs.pages import ROOT
@@ -232,7 +232,7 @@ def test_nightly_benchmark_fails_on_a_regression(
     def measured(*_: Any, baseline: Path | None, **__: Any) -> list[str]:
         return ["insert"] if baseline is not None and baseline.stem == "first" else []
 
-    monkeypatch.setattr("quorumlab.flows.commands.benchmark.benchmark", measured)
+    monkeypatch.setattr("quorumlab.flows.cli.commands.benchmark.benchmark", measured)
     benchmark()
     (workspace / "benchmarks").mkdir(parents=True)
     for name, case in (("first", "insert"), ("later", "run_20x10")):

@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 import yaml
 
-from quorumlab.flows.model_form import model_form
+from quorumlab.flows.deployed.model_form import model_form
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import attempt, write
 from tests.support.commands.warm import COMMAND, run_process

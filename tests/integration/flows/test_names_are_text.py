@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorumlab.flows.api import load
+from quorumlab.flows.python.api import load
 from tests.support.own_models.arbitrary_model import (
     assert_tables_have,
     check_every_output,

@@ -15,9 +15,9 @@ from rich.console import Console
 from typer import BadParameter
 
 from quorumlab.dashboard.components import links
-from quorumlab.flows.commands.reconcile import reconcile_workspace
+from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.prefect_flow import call_flow, experiment
+from quorumlab.flows.deployed.prefect_flow import call_flow, experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.missed_runs import skip_missed_runs
@@ -174,7 +174,7 @@ def test_form_cannot_pass_options_to_sbatch(tmp_path, monkeypatch):
     monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path))
     config, points = compose_experiment([*SMALL, f"workspace={tmp_path}"])
     asked = config.executor.model_copy(update={"kind": "slurm", "sbatch": "--output=elsewhere"})
-    with patch("quorumlab.flows.prefect_flow.FlowRunContext") as context:
+    with patch("quorumlab.flows.deployed.prefect_flow.FlowRunContext") as context:
         context.get().flow_run.deployment_id = "of a form"
         with pytest.raises(ConfigurationError, match="sbatch: a form cannot set this"):
             experiment.fn(config.model_copy(update={"executor": asked}), points)

@@ -11,7 +11,7 @@ import pytest
 
 import quorumlab
 from quorumlab.flows.config.overrides import override_value
-from quorumlab.flows.model_form import model_form
+from quorumlab.flows.deployed.model_form import model_form
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, ran, write
 from tests.support.docs.pages import ROOT

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 import quorumlab
-from quorumlab.flows.model_form import model_form
+from quorumlab.flows.deployed.model_form import model_form
 from tests.integration.flows.conftest import _environment, prefect_here  # noqa: F401
 from tests.support.commands.inline import call
 from tests.support.commands.projects import ran, write

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows import api
+from quorumlab.flows.python import api
 from quorumlab.sim_core import model_registry
 from tests.support.commands.inline import call, heads, run_inline
 from tests.support.docs.pages import ROOT

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 from prefect.utilities.names import generate_slug
 
-from quorumlab.flows import run_names
-from quorumlab.flows.run_names import free_name, given_name, is_generated
+from quorumlab.flows.deployed import run_names
+from quorumlab.flows.deployed.run_names import free_name, given_name, is_generated
 
 
 def test_names_of_prefects_server_are_known_as_generated():

@@ -47,7 +47,7 @@ def test_address_of_prefect_is_completed(path: str, expected: str) -> None:
 def test_emptied_field_of_a_form_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
     from prefect.utilities.schema_tools import validate
 
-    from quorumlab.flows import sweep
+    from quorumlab.flows.deployed import sweep
 
     monkeypatch.setattr(sweep, "run_from_form", started := Mock())
     form = {"name": "", "seed": 0}
@@ -137,7 +137,9 @@ def test_folder_that_others_can_write_is_not_used_as_a_home() -> None:
 def call_with(effect: object, *options: str) -> Done:
     """Call a command that raises an exception, or calls a function."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("quorumlab.flows.commands.inspect.show_experiments", Mock(side_effect=effect))
+        patch.setattr(
+            "quorumlab.flows.cli.commands.inspect.show_experiments", Mock(side_effect=effect)
+        )
         return call("status", *options)
 
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands import inspect
+from quorumlab.flows.cli.commands import inspect
 from quorumlab.sim_core import hashing, model_registry
 from quorumlab.sim_core.analysis import frames, series, stored_runs
 from quorumlab.sim_core.compat import bootstrap

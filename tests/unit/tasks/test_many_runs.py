@@ -9,8 +9,8 @@ from collections import Counter, deque
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import spec_of
-from quorumlab.flows.commands.replay import find_run
+from quorumlab.flows.cli.commands.inspect import spec_of
+from quorumlab.flows.cli.commands.replay import find_run
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.ledger import engine, experiments, run_queries

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.flows.api import load
+from quorumlab.flows.python.api import load
 from tests.support.commands.inline import call
 
 MODELS = """

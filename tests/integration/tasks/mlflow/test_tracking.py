@@ -19,8 +19,8 @@ from mlflow import MlflowClient
 from mlflow.entities import Run
 from rich.console import Console
 
-from quorumlab.flows.commands.delete import delete_named
-from quorumlab.flows.commands.reconcile import publish_experiments, reconcile_workspace
+from quorumlab.flows.cli.commands.delete import delete_named
+from quorumlab.flows.cli.commands.reconcile import publish_experiments, reconcile_workspace
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.config import TrackingConfig

@@ -32,7 +32,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.commands import reconcile
+from quorumlab.flows.cli.commands import reconcile
 from quorumlab.sim_core.ledger import (
     checkpoint_rows,
     choice,
@@ -80,7 +80,7 @@ TESTS = {
     simulate_batch: ("tasks/execution/test_simulate_batch",),
     mlflow_runs: ("../integration/tasks/mlflow/test_tracking",),
     publish: ("flows/test_experiment", "../integration/tasks/mlflow/test_tracking"),
-    reconcile: ("flows/commands/test_reconcile",),
+    reconcile: ("flows/cli/commands/test_reconcile",),
 }
 """Tests of each module, relative to `tests/unit`."""
 NO_EFFECT = ("fault_point", "LOG.", "log.", "telemetry.")

@@ -25,7 +25,7 @@ import tenacity.nap
 from rich.console import Console
 
 from quorumlab.flows import experiment
-from quorumlab.flows.commands import reconcile
+from quorumlab.flows.cli.commands import reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError

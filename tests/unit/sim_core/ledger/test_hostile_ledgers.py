@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import show_experiments, show_runs, verify_workspace
-from quorumlab.flows.commands.reconcile import find_repairs
+from quorumlab.flows.cli.commands.inspect import show_experiments, show_runs, verify_workspace
+from quorumlab.flows.cli.commands.reconcile import find_repairs
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.launch import prepare

@@ -7,7 +7,7 @@ import pytest
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.commands.init import init_project
+from quorumlab.flows.cli.commands.init import init_project
 from tests.support.docs.pages import ROOT, blocks_of
 
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")

@@ -13,7 +13,7 @@ from mlflow import MlflowClient
 from rich.console import Console
 
 import quorumlab
-from quorumlab.flows.commands.reconcile import Repair, repair
+from quorumlab.flows.cli.commands.reconcile import Repair, repair
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.mlflow.client import mlflow_client

@@ -39,7 +39,7 @@ main()
 RECONCILE = """
 from pathlib import Path
 from rich.console import Console
-from quorumlab.flows.commands.reconcile import reconcile_workspace
+from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 
 reconcile_workspace(Path("workspace"), Console(), grace_seconds=0)
 """

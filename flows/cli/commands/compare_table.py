@@ -1,0 +1,116 @@
+"""The `compare` command for tables from other programs. It works without `quorumlab[all]`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.compare import parse_smallest
+from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.in_detail import in_detail
+from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.tables.layouts import SEEDS, named
+from quorumlab.sim_core.tables.request import ROW, Request
+from quorumlab.sim_core.tables.runs import TableResults, results_of_table
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.read_table import read_tables
+
+
+def compare_table(
+    sources: Sequence[str],
+    workspace: Path,
+    console: Console,
+    request: Request,
+    *,
+    sheet: str | None = None,
+    baseline: str | None = None,
+    metrics: Sequence[str] = (),
+    alpha: float | None = None,
+    smallest_effect: Sequence[str] = (),
+    deterministic: bool = False,
+    percentiles: Sequence[float] = (),
+    tradeoff: TradeOffConfig | None = None,
+    html_file: Path | None = None,
+) -> tuple[Report, dict[str, Any]]:
+    """Print the comparison of a table's points, and return the report and its metadata.
+
+    `baseline` is the comma-separated values of one point.
+
+    Raises:
+        UserError: the table cannot be read, or has no such column or point.
+    """
+    options = {"--sheet": [sheet], "--metric": metrics}
+    given = (word for flag, values in options.items() for v in values if v for word in (flag, v))
+    command = ("quorumlab", "compare", *sources, *given)
+    asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
+    request = replace(request, metrics=tuple(directed(asked)), command=command)
+    keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
+    table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
+    source = sources[0] + f" and {len(sources) - 1} more" * (len(sources) > 1)
+    with_commas = {label.replace(".", ","): label for label in table.labels}
+    with_commas |= {
+        re.sub(r"\d+\.\d{12,}", lambda n: f"{float(n[0]):.10g}", x): x for x in table.labels
+    }
+    question = Question(
+        baseline=baseline
+        if baseline in table.labels
+        else with_commas.get(baseline or "", baseline),
+        metrics=tuple(metrics or (table.metrics if tradeoff else ())),
+        alpha=alpha or ALPHA,
+        smallest=parse_smallest(smallest_effect),
+        n_folds=table.n_folds,
+        expects_all_seeds=True,
+        is_table=True,
+        is_deterministic=deterministic,
+        percentiles=tuple(percentiles),
+        tradeoff=tradeoff,
+        over_draws=any(run.drawn for run in table.runs),
+    )
+    report, warnings = compare(table.runs, table.labels, question), list(table.warnings)
+    if any(ONLY_IF_EXACT in each.cautions for each in report.comparisons):
+        warnings.append(f"{ONLY_IF_EXACT.text}. If it has none, pass --deterministic")
+    report = replace(report, warnings=tuple(warnings))
+    if not named(SEEDS, table.seeds):
+        report = replace(report, shared=listed(table.seeds))
+    notes = list(table.notes)
+    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
+        reason = "with few common seeds or none" if table.seeds else "without --seed"
+        notes.append(f"{reason}, points are compared as independent samples")
+    for note in notes:
+        console.print(for_terminal(note))
+    doubts = [Doubt("table", text) for text in report.warnings]
+    found = replace(findings_of_points(table.labels, table.runs, report), warnings=doubts)
+    show_findings(in_detail(found), console, source)
+    if html_file is not None:
+        _write_page(source, table, found, notes, html_file)
+        console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
+    return report, {"source": source, "notes": notes + warnings}
+
+
+def _write_page(
+    source: str, table: TableResults, found: Findings, notes: Sequence[str], file: Path
+) -> None:
+    from quorumlab.tasks.report.page import ReportData, write_report
+
+    try:
+        from quorumlab.sim_core.findings.charts.gallery import render
+
+        pictures = render(found.charts(lambda _: ()))
+    except ModuleNotFoundError:
+        missing = "Charts need more packages: pip install 'quorumlab[all]'"
+        found, pictures = replace(found, footnotes=[missing]), {}
+    subject = ReportData(Path(source).name, [], table.labels, table.runs, found, reading=notes)
+    write_report(subject, pictures, file)

@@ -1,0 +1,191 @@
+"""`quorumlab run --dry-run`: try a few runs, and show the plan and what it will cost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+import psutil
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.run import say_what_is_shared
+from quorumlab.flows.launch import prepare
+from quorumlab.flows.slurm.submit import command_for
+from quorumlab.flows.speed.benchmarks.samples import watching
+from quorumlab.flows.speed.estimates.notes import notes_on
+from quorumlab.flows.speed.estimates.sampling import try_points
+from quorumlab.flows.speed.estimates.storage import measure_storage
+from quorumlab.flows.speed.estimates.totals import Totals, estimate
+from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.sim_core.analysis.designs import shared_seed_advice
+from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
+from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import Round
+from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.planned_runs import PlannedRuns
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_result
+
+DESCRIBED_POINTS = 4
+NOTABLE_MB = 200
+"""If the results take more memory, the estimate says how much."""
+
+
+@accepting_snapshot()
+def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
+    """Try a few runs and print estimates for the whole command. Nothing is written.
+
+    Raises:
+        UserError: a point, a data file, the workspace or the name cannot be used.
+        RunFailed: a run failed.
+    """
+    for_slurm = config if config.executor.kind == "slurm" else None
+    if for_slurm is not None:
+        config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
+    named = prepare(config, points)
+    config, plan = named.config, named.plan
+    job = None if for_slurm is None else command_for(for_slurm, plan)
+    if plan.n_in_all is not None:  # the runs of later rounds are not known yet
+        draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
+        plan = method_of(config).plan(Round(points, draws=draws))
+    missing = _without_result(config, plan)
+    runs = {own.point: own for own in missing.by_point or [plan.runs.by_point[0][:1]]}
+    say_what_is_shared(plan.configs[0], "the dry run", console)
+    with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
+        tables = note_on_tables(config, missing)
+        with watching(psutil.Process()) as usage:
+            trials = try_points(runs, lambda label: status.update(f"trying {label}"))
+        status.update("estimating")
+        totals = estimate(config, plan, missing, trials, measure_storage(trials), usage.peak_rss_mb)
+        lines = [
+            *_plan_lines(config, plan, len(missing)),
+            *_model_lines(config, plan, trials),
+            *(Note("tables", text) for text in filter(None, [tables])),
+            *_trial_lines(plan, trials),
+            *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
+            *_shortages(totals, config),
+        ]
+    for line in lines:
+        console.print(f"{line.title:<12} {line!s}", soft_wrap=True, markup=False)
+    if job is not None:
+        console.out(
+            f"\nThese estimates are for this machine. The job would be:\n\n{job}", highlight=False
+        )
+
+
+def _without_result(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
+    """Return the runs that no experiment in the workspace has finished."""
+    if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
+        return plan.runs
+    with opened(config.workspace) as (_, ledger):
+        return without_result(ledger, plan)
+
+
+def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:
+    n_runs = len(plan.runs)
+    yield Note("experiment", plan.name)
+    yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
+    yield from method_of(config).plan_notes(n_runs)
+    yield from (Note("table", text) for text in config.readings)
+    for key, factor in config.uncertainty.factors.items():
+        yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
+    for key, values in config.uncertainty.columns().items():
+        yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
+    if advice := shared_seed_advice(config.model_dump(mode="json")):
+        yield Note("note", advice, is_warning=True)
+    if n_missing < n_runs:
+        yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
+
+
+def _model_lines(config: ExperimentConfig, plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
+    """Return what the model says about the first point, and what it adds for a few others."""
+    first, *others = list(trials)[:DESCRIBED_POINTS]
+    configs = plan.examples
+    model, lines = load_model(configs[first].model), notes_on(trials[first], configs[first])
+    lines += [line for point in others for line in model.notes_on(configs[point])]
+    if plan.runs[0].spec.drawn or config.comparison.deterministic:  # the seed need not matter
+        lines = [line for line in lines if line != SEED_HAS_NO_EFFECT]
+    return list(dict.fromkeys(lines))
+
+
+def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Note]:
+    point = max(trials, key=lambda point: trials[point].seconds)
+    longest, shortest = trials[point], min(trial.seconds for trial in trials.values())
+    text = _duration(longest.seconds)
+    if not longest.segments:
+        text = f"over {text}; the trial was stopped then"
+    elif longest.seconds > 2 * shortest:
+        text = f"{_duration(shortest)} to {text} ({plan.labels[point]})"
+    if any(trial.share < 1 for trial in trials.values()):
+        text += ", judging by the first steps"
+    if len(trials) < len(plan.labels):
+        text += f"; tried {len(trials)} of {len(plan.labels)} points"
+    yield Note("one run", text)
+    if longest.seconds > (limit := longest.spec.max_seconds):
+        yield Note(
+            "note",
+            f"that is more than limits.max_seconds={limit:g}. Raise the limit",
+            is_warning=True,
+        )
+
+
+def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
+    about, cost = "about" if is_complete else "at least", totals.cost
+    workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
+    yield Note(
+        "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
+    )
+    memory = (
+        f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together"
+    )
+    if totals.results_mb > NOTABLE_MB:
+        memory += f"; {_rounded(totals.results_mb)} MB of it for the results, in this command's own"
+    yield Note("memory", memory)
+    yield Note(
+        "disk",
+        f"{about} {_rounded(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
+    )
+
+
+def _shortages(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
+    """Warn if this machine lacks the memory for the results, or the disk space."""
+    advice = "Run fewer replicates or points"
+    if totals.results_mb > (memory_mb := usable_memory_mb()):
+        text = f"this machine has only {_rounded(memory_mb)} MB of memory. {advice}"
+        yield Note("note", text, is_warning=True)
+    if totals.cost.disk_mb > (free_mb := free_bytes(config) / 1e6):
+        text = (
+            f"the disk has only {_rounded(free_mb)} MB free. {advice}, or choose another workspace"
+        )
+        yield Note("note", text, is_warning=True)
+
+
+def _duration(seconds: float) -> str:
+    """Return a time in a fitting unit.
+
+    >>> _duration(0.00123), _duration(1234), _duration(123456)
+    ('0.0012 s', '21 minutes', '34 hours')
+    """
+    if seconds < 120:
+        return f"{_rounded(seconds)} s"
+    return (
+        f"{_rounded(seconds / 60)} minutes"
+        if seconds < 7200
+        else f"{_rounded(seconds / 3600)} hours"
+    )
+
+
+def _rounded(value: float) -> str:
+    """Return a number with two significant digits.
+
+    >>> _rounded(1234.5), _rounded(0.456)
+    ('1,200', '0.46')
+    """
+    return f"{float(f'{value:.2g}'):,.12g}"

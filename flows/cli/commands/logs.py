@@ -1,0 +1,134 @@
+"""The command `logs`: what one run was given, what it printed, and where it failed or stands."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.replay import Use, uses_of
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.ledger.access import opened, state_of
+from quorumlab.sim_core.ledger.row_checks import label_of, model_of
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
+from quorumlab.sim_core.model_interface.seeds import SingleSeed
+from quorumlab.sim_core.runs.activity import ActivityFiles, Executing
+from quorumlab.sim_core.runs.draws import DRAWN
+from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.text.escaping import for_terminal, plain_output, printable
+from quorumlab.sim_core.text.messages import shortened
+
+MAX_FILES, MAX_VALUE = 20, 200
+
+
+def show_logs(folder: Path, start: str, console: Console) -> None:
+    """Print all that is known about a run. The model is not loaded.
+
+    Raises:
+        UserError: no run, or several, begin with `start`.
+    """
+    with opened(folder) as (workspace, ledger):
+        uses = uses_of(ledger, start)
+        alive = {each.name for each, _ in uses if state_of(ledger, each) == State.RUNNING}
+    live = ActivityFiles(workspace.folder)
+
+    def interest(use: Use) -> tuple[bool, bool, bool, float]:
+        experiment, row = use
+        is_going = experiment.name in alive and row.state == State.RUNNING
+        return is_going, row.state == State.FAILED, row.has_result, experiment.updated_at
+
+    def section(heading: str, text: str) -> None:
+        console.print(f"\n[bold]{heading}[/]")
+        console.out("\n".join(map(printable, text.split("\n"))))
+
+    experiment, row = max(uses, key=interest)
+    executing = _executing(live, experiment, row) if interest((experiment, row))[0] else None
+    stack = _stack(live, experiment, row, console) if executing else ""
+    files = RunFiles(workspace.folder).in_state(
+        row.state, row.run_key, row.horizon, row.attempt, row.error
+    )
+    printed = live.output(row.run_key) if executing else _content(files.get(PRINTED))
+    state: str = row.state
+    if executing:
+        state = f"running {executing}"
+    elif row.state in (State.PLANNED, State.RUNNING):
+        state = "waiting" if experiment.name in alive else "not finished, and not running"
+    elif FAILURE in files:
+        state = _content(files[FAILURE]).decode(errors="replace").partition("\n")[0]
+    heading = f"run {row.run_key[:12]} of {experiment.name}: {state}"
+    console.print(for_terminal(heading, "bold"), soft_wrap=True)
+    for name, value in _given(experiment, row):
+        console.print(for_terminal(f"{name:<11} {value}"), soft_wrap=True)
+    cut = f", the last {MAX_PRINTED_BYTES >> 10} KiB" * (len(printed) >= MAX_PRINTED_BYTES)
+    text = plain_output(printed[-MAX_PRINTED_BYTES:].decode(errors="replace"))
+    section(f"output{' so far' * bool(executing)}{cut}:", text.rstrip() or "(none)")
+    if executing:
+        section("stack, innermost call last:", stack)
+    elif row.error:
+        section("error:", row.error)
+    if files and not executing:
+        more = [f"and {len(files) - MAX_FILES:,} more"] * (len(files) > MAX_FILES)
+        section("files:", "\n".join([*map(str, list(files.values())[:MAX_FILES]), *more]))
+    section("to repeat it under a debugger:", _debugging(experiment, row, folder))
+
+
+def _content(file: Path | None) -> bytes:
+    return b"" if file is None else file.read_bytes()
+
+
+def _executing(live: ActivityFiles, experiment: Experiment, row: RunRow) -> Executing | None:
+    workers = activity.executing if (activity := live.read(experiment.name)) else ()
+    return next((each for each in workers if row.run_key in each.run_keys), None)
+
+
+def _stack(live: ActivityFiles, experiment: Experiment, row: RunRow, console: Console) -> str:
+    def is_executing() -> bool:
+        return _executing(live, experiment, row) is not None
+
+    try:
+        with console.status("asking for the stack"):
+            stack = live.ask_for_stack(row.run_key, is_executing)
+    except FileWriteError as error:
+        return f"(not known: {error})"
+    if stack is None:
+        return "(its worker does not answer)" if is_executing() else "(the run has just ended)"
+    return stack or "(it is between two calls of the model)"
+
+
+def _settings(experiment: Experiment, row: RunRow) -> dict[str, Any]:
+    return {**experiment.config, **experiment.points[row.point].get("settings", {})}
+
+
+def _given(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, object]]:
+    yield "point", f"{label_of(experiment, row)}, replicate {row.replicate}"
+    settings, drawn = _settings(experiment, row), row.config.get(DRAWN, {})
+    parameters = settings.get("parameters", {})
+    if fixed := {k: value for k, value in parameters.items() if f"parameters.{k}" not in drawn}:
+        yield "parameters", _in_words(fixed)
+    change = settings.get("intervention", {}) if "parameters" in settings else {}
+    if fixed := {k: value for k, value in change.items() if f"intervention.{k}" not in drawn}:
+        yield "change", _in_words(fixed)
+    if drawn:
+        yield "drawn", _in_words(drawn)
+    yield "seed", SingleSeed.of(model_of(row)).received_seed(settings, row.seed, row.replicate)
+
+
+def _in_words(values: Mapping[str, Any]) -> str:
+    return ", ".join(f"{key}={shortened(repr(value), MAX_VALUE)}" for key, value in values.items())
+
+
+def _debugging(experiment: Experiment, row: RunRow, folder: Path) -> str:
+    run, settings = row.run_key[:12], _settings(experiment, row)
+    replay = shlex.join(
+        ["replay", run, *["--workspace", str(folder)] * (folder != Path("workspace"))]
+    )
+    if "program" not in settings:
+        return f"{shlex.quote(sys.executable)} -m pdb -m quorumlab.flows.cli.main {replay} --debug"
+    is_python = (settings.get("binding") or {}).get("kind") not in ("command", "program")
+    return f"quorumlab {replay} " + ("--pdb" if is_python else f"--script > run_{run}.py")

@@ -1,0 +1,298 @@
+"""The command `replay`: execute a stored run again, to check or restore it."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.inspect import spec_of
+from quorumlab.flows.cli.commands.run import say_what_is_shared
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
+from quorumlab.sim_core.config.ledger import DETAILS
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
+from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
+from quorumlab.sim_core.ledger.run_queries import keys_that_begin_with
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.validation import validate_runs
+from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.records.checks import (
+    damaged_tables,
+    differing_columns,
+    differing_tables,
+)
+from quorumlab.sim_core.runs.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
+from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
+from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from quorumlab.sim_core.runs.small_files import StoredFile
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.execution.deliver_outputs import delivering
+from quorumlab.tasks.execution.failures import can_debug
+from quorumlab.tasks.plan import renewed
+
+Use = tuple[Experiment, RunRow]
+"""A run in an experiment."""
+
+
+def replay_run(folder: Path, start: str, console: Console) -> bool:
+    """Execute one run again from its record; return whether it gives the same numbers.
+
+    A damaged run is restored if it gets its stored hashes. Outputs are delivered if they are missing.
+
+    Raises:
+        UserError: no run, or several, begin with `start`.
+    """
+    with opened(folder) as (_, ledger):
+        every, attempts = uses_of(ledger, start), dict[int, list[Use]]()
+        for use in every:
+            attempts.setdefault(use[1].id, []).append(use)
+        damaged = [uses for uses in attempts.values() if _is_damaged(ledger, [r for _, r in uses])]
+        verdicts = [_restore(ledger, uses, console) for uses in damaged]
+        chosen = [] if damaged else _to_compare(every)
+        for experiment, row in chosen:
+            if len(chosen) > 1:
+                console.print(f"in {experiment.name}:")
+            verdicts.append(_compare(ledger, experiment, row, console))
+    return all(verdicts)
+
+
+def _to_compare(uses: Sequence[Use]) -> list[Use]:
+    """Return the longest result of each attempt, and then the run without one if that is longer.
+
+    A shorter result counts too if it has tables, which are not part of the longer one's.
+    """
+    results = {
+        (row.id, row.horizon * bool(descriptions(row.details))): (experiment, row)
+        for experiment, row in uses
+        if row.has_result
+    }
+    return [*results.values(), *([] if uses[-1][1].has_result else uses[-1:])]
+
+
+def _is_damaged(ledger: Ledger, rows: Sequence[RunRow]) -> bool:
+    """Return whether an attempt breaks a rule of the ledger in any of its experiments."""
+    if any(is_damage(row.state, row.error) for row in rows) or verify_run(ledger, rows[0]):
+        return True
+    results = {row.horizon: row for row in rows if row.has_result}
+    return not all(validate_runs(ledger, [row]).success for row in results.values())
+
+
+def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console) -> RunSpec:
+    """Return a run as it was simulated, but without a time limit."""
+    spec = replace(spec, max_seconds=math.inf)
+    if row.detail in DETAILS:
+        spec = replace(spec, detail=row.detail)
+    if may_have_twin_streams(experiment.config):
+        spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
+    with planning_cache(None, experiment.name):
+        spec.model.check(spec.resolved().config)
+    say_what_is_shared(spec.config, "the replay", console)
+    if not row.has_result and can_debug(spec.config):
+        today = f"quorumlab replay {row.run_key[:12]} --pdb"
+        console.print(
+            f"it uses your files as they were for {experiment.name}. For today's: {today}",
+            soft_wrap=True,
+        )
+    return spec
+
+
+def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Console) -> bool:
+    key, is_older = row.run_key, row.model_version != model_of(row).version()
+    spec = (
+        as_today(ledger, experiment, row) if is_older else spec_of(ledger, key, [experiment.name])
+    )
+    spec = _ready(spec, experiment, row, console)
+    with console.status("replaying"):
+        (last,) = deque(simulate(spec), maxlen=1)
+    head = last.head.hex()
+    if head == row.ledger_head and row.has_result:
+        _restore_files(ledger, last, row, console)
+    _show_heads(key, head, row.ledger_head, console)
+    if not row.has_result:
+        console.print(f"its result is not stored; {_how_to_store(experiment)}")
+    is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
+    agrees = head == row.ledger_head or (
+        (is_older or is_read_anew) and _has_same_results(row, last, console)
+    )
+    agrees = _has_same_tables(ledger, row, last, console) and agrees
+    if row.has_result and not agrees:
+        console.print("the replay is different. The stored result stays as it is")
+    if agrees and may_have_twin_streams(experiment.config):
+        _try_separate_streams(
+            replace(spec, config=as_today(ledger, experiment, row).config), last, console
+        )
+    return agrees
+
+
+def _restore(ledger: Ledger, uses: Sequence[Use], console: Console) -> bool:
+    """Simulate each result of a damaged attempt, and mend it if all get their stored hashes."""
+    experiment, row = max(uses, key=lambda use: (use[1].state in WITH_RESULT, use[1].horizon))
+    key, stored = row.run_key, horizons_in_use(ledger, row.id)
+    if not stored:
+        give_up(ledger, row.id)
+        console.print(
+            f"run {key[:12]} is damaged and has no result. To simulate it anew: "
+            f"quorumlab resume {experiment.name}"
+        )
+        return False
+    spec = _ready(spec_of(ledger, key, [experiment.name]), experiment, row, console)
+    results: list[Segment] = []
+    for horizon, heads in sorted(stored.items()):
+        simulation = spec.config.simulation.model_copy(update={"steps": horizon})
+        own = replace(spec, config=spec.config.model_copy(update={"simulation": simulation}))
+        with console.status("replaying"):
+            steps = [replace(segment, checkpoint=None) for segment in simulate(own)]
+        results.append(steps[-1])
+        if (head := steps[-1].head.hex()) not in heads:
+            _show_heads(key, head, min(heads, key=str), console)
+            console.print(
+                "the replay is different, so the damaged run is not restored. To leave it out: "
+                f"quorumlab resume {experiment.name}. Another experiment.name then simulates it anew"
+            )
+            return False
+    restore(ledger, row.id, spec, steps, results)
+    _restore_files(ledger, results[-1], row, console)
+    console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
+    for name in sorted(experiment.name for experiment, _ in uses):
+        console.print(f"to update the results of {name}: quorumlab resume {name}")
+    return True
+
+
+def _show_heads(key: str, head: str, stored: str | None, console: Console) -> None:
+    console.print(
+        f"run {key[:12]}: ledger head {head[:12]}, the record has {(stored or 'none')[:12]}"
+    )
+
+
+def _how_to_store(experiment: Experiment) -> str:
+    if experiment.state == State.FINISHED:
+        return (
+            f"it failed in {experiment.name}, whose posterior leaves it out. "
+            "To include it, calibrate again with another experiment.name"
+        )
+    return f"to store it: quorumlab resume {experiment.name}"
+
+
+def find_run(ledger: Ledger, start: str) -> Use:
+    """Return a run in the experiment where it is longest. One in which it has ended is preferred.
+
+    Raises:
+        UserError: no run, or several, begin with `start`.
+    """
+    return uses_of(ledger, start)[-1]
+
+
+def uses_of(ledger: Ledger, start: str) -> list[Use]:
+    """Return a run in each of its experiments, that of `find_run` last."""
+    if len(keys := keys_that_begin_with(ledger, start)) != 1:
+        raise UserError(
+            f"{len(keys)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
+        )
+    uses = [
+        (each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name, keys=keys)
+    ]
+    return sorted(uses, key=lambda use: (use[1].state in ENDED, use[1].horizon, use[1].has_result))
+
+
+def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
+    """Return a stored run as today's code would plan it, but with its stored key."""
+    config, points = stored_points(experiment)
+    config = config.model_copy(update={"workspace": ledger.workspace})
+    asked = method_of(config).stored_round(points, [row])
+    plan = plan_runs(*renewed(config, points), asked.counts, asked.draws, asked.first)
+    return replace(plan.runs[-1].spec, run_key=row.run_key)
+
+
+def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
+    """Compare the results of a run that other code has simulated, and may have hashed differently."""
+    stored = row.summary or {}
+    names = [name for name, value in stored.items() if last.metrics.get(name) != value]
+    if stored and not names:
+        console.print(
+            "its results are the same; an earlier version hashed its steps in another way"
+        )
+        return True
+    console.print(
+        f"it was simulated by an earlier version, and today's differs in {listed(names) or 'its steps'}. "
+        "To repeat it exactly, use the commit and packages that summary.json names",
+        markup=False,
+    )
+    return False
+
+
+def _has_same_tables(ledger: Ledger, row: RunRow, last: Segment, console: Console) -> bool:
+    """Say which tables differ. Their columns may show a harmless cause, such as the time of day."""
+    if not (names := differing_tables(row.details, last.details)):
+        return True
+    folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    damaged = damaged_tables(folder, row.details)
+    for name in names:
+        text, file = f"the table {name} differs", table_file(name, descriptions(row.details))
+        if file in last.files and name not in damaged:
+            columns = differing_columns(StoredFile(folder, file).source(), last.files[file])
+            text += f" in {listed(columns) or 'its columns'}"
+        console.print(for_terminal(text))
+    return False
+
+
+def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
+    """Restore damaged tables, and deliver the outputs that the user's folder lacks."""
+    own = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    tables = damaged_tables(own, row.details).keys() - differing_tables(row.details, last.details)
+    if not (last.outputs or tables) or not os.access(ledger.workspace, os.W_OK):
+        return
+    with (
+        TemporaryFolder() as folder,
+        delivering(ledger.workspace, Terminal(console).warn) as delivery,
+    ):
+        files, sender = RunFiles(folder), (row.attempt, 0)
+        for part in parts_of(last):
+            files.receive(part, sender)
+        kept = files.keep(last, row.attempt, sender)
+        for name in sorted(tables):
+            file = table_file(name, descriptions(row.details))
+            write_whole(own / file, StoredFile(kept, file).read_bytes())
+            console.print(f"the table {name} is restored", markup=False)
+        if last.outputs is not None:
+            delivery.deliver_missing(kept.name, last.outputs, kept)
+
+
+def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:
+    """Tell whether a run from before 0.3.0 has drawn from generators that had the same seed."""
+    with console.status("replaying with a seed for each generator"):
+        (last,) = deque(simulate(spec), maxlen=1)
+    if last.head == stored.head:
+        console.print(
+            "with a seed for each generator it gives the same numbers: it is not affected"
+        )
+        return
+    changes = [
+        f"{name} {_number(was)} -> {_number(last.metrics.get(name))}"
+        for name, was in stored.metrics.items()
+        if last.metrics.get(name) != was
+    ]
+    console.print(
+        f"with a seed for each generator it gives other numbers ({listed(changes) or 'in its steps'}), "
+        "so it may be wrong. Run its experiment again",
+        markup=False,
+    )
+
+
+def _number(value: float | None) -> str:
+    return "undefined" if value is None else f"{value:.4g}"

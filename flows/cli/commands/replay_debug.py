@@ -1,0 +1,109 @@
+"""`replay --pdb`: a stored run's parameters and seed, with today's files, under the debugger."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from contextlib import chdir
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.replay import as_today, find_run
+from quorumlab.flows.cli.commands.run import say_what_is_shared
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.row_checks import label_of
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.frozen import moved_program, todays_version
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.process import DEFAULTS
+from quorumlab.sim_core.user_models.request import prepared_request
+from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
+from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, spelling, written
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.version import file_differences
+from quorumlab.tasks.execution.failures import can_debug
+
+DEBUGGER = Path(__file__).with_name("debugger.py")
+
+
+class _WithoutResults(MainFunction):
+    """Runs the model, and prints none of its numbers."""
+
+    def _report(self, places: list[str], length: str = "") -> Lines:
+        del places, length
+        return iter(())
+
+    def _is_reported(self) -> str:
+        return "False"
+
+
+def debug_run(folder: Path, start: str, console: Console) -> bool:
+    """Repeat a run in a private copy of the project, and store nothing. Return whether it ends well.
+
+    Raises:
+        UserError: there is no such run, or its model is not a user's in Python, or cannot be loaded.
+    """
+    with opened(folder) as (workspace, ledger):
+        experiment, row = find_run(ledger, start)
+        spec = as_today(ledger, experiment, row)
+    stored, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
+    if not isinstance(stored, ExternalSettings) or not can_debug(stored):
+        raise UserError(
+            f"--pdb is for your own models in Python. For this run, see: quorumlab logs {row.run_key[:12]}"
+        )
+    environment = DEFAULTS | os.environ | stored.hydra.job.fixed()
+    store = VersionStore(workspace.folder)
+    then = store.version(stored.frozen)
+    with chdir(store.start_of(then)), planning_cache(workspace.folder):
+        settings = _with_todays_files(stored, workspace.folder)
+        host = host_of(settings)
+    request = prepared_request(settings, replicate, host)
+    found = Found([], mesa_seed=likely_mesa_seed(settings, replicate, host))
+    spelled = spelling(request, lambda each: host.ask(each, lambda: None))
+    script = written(_WithoutResults(settings, host, request, spelled, found, spec.steps))
+    changes = listed(file_differences(then, host.checkout.version))
+    about = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
+    console.print(for_terminal(f"{about} with today's files" + f": {changes}" * bool(changes)))
+    say_what_is_shared(settings, "the debugger", console)
+    console.print(f"paths below {host.checkout.top} are in that copy", style="dim", markup=False)
+    host.end_process()  # its import may hold a lock
+    host.checkout.reset()
+    host.checkout.edit(request.get("edits", {}))
+    if (code := _execute(script, host, environment)) == 0:
+        console.print("the model has ended without an error. To stop in it, add breakpoint()")
+    elif code < 0:
+        console.print(f"the model's process ended: {signal.Signals(-code).name}")
+    return code == 0
+
+
+def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:
+    """Return settings with a new version. Its process, which only describes the model, never stops."""
+    job = stored.hydra.job
+    job = job.model_copy(update={"env_set": job.env_set | {"PYTHONBREAKPOINT": "0"}})
+    changes = {"workspace": workspace, "program": moved_program(stored.program, workspace)}
+    settings = stored.model_copy(
+        update=changes | {"hydra": stored.hydra.model_copy(update={"job": job})}
+    )
+    return settings.model_copy(update={"frozen": todays_version(settings).id})
+
+
+def _execute(script: str, host: Host, environment: dict[str, str]) -> int:
+    file, cwd = host.checkout.own_folder / "run.py", host.checkout.cwd
+    file.write_text(script, "utf-8")
+    debugger = shutil.copy(DEBUGGER, file.parent)  # its neighbours would hide modules of Python
+    command = [host.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
+    before = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
+    try:
+        return subprocess.call(command, cwd=cwd, env=environment | {"PWD": str(cwd)})  # noqa: S603
+    finally:
+        signal.signal(signal.SIGINT, before)

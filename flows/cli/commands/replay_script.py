@@ -1,0 +1,107 @@
+"""`replay --script`: a plain script that gives the numbers of a stored run."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.inspect import spec_of
+from quorumlab.flows.cli.commands.replay import as_today, find_run
+from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.row_checks import model_of
+from quorumlab.sim_core.ledger.run_queries import HAS_RESULT, each_run
+from quorumlab.sim_core.metrics.names import own_name
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.detection.detect import with_binding
+from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.script.main_function import Found
+from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
+from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.use import Contents, Use
+from quorumlab.sim_core.versions.version import File
+
+
+def script_of_run(folder: Path, start: str, console: Console) -> str:
+    """Return the script of a run, and say if the project is no longer what the run had.
+
+    For a run that has failed, the script repeats the failure.
+
+    Raises:
+        UserError: there is no such run, or it is not of a user's model.
+    """
+    with opened(folder) as (_, ledger):
+        experiment, row = find_run(ledger, start)
+        is_older = row.model_version != model_of(row).version()
+        spec = (
+            as_today(ledger, experiment, row)
+            if is_older
+            else spec_of(ledger, row.run_key, [experiment.name])
+        )
+        finished = each_run(ledger, experiment.name, HAS_RESULT)
+        example = row if row.has_result else next(finished, row)
+    settings, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
+    if not isinstance(settings, ExternalSettings):
+        raise UserError(
+            f"--script is for models of your own. Run {row.run_key[:12]} is of the model "
+            f"{settings.model}, which needs quorumlab: leave --script out"
+        )
+    settings = settings.model_copy(update={"workspace": ledger.workspace})
+    if may_have_twin_streams(experiment.config):
+        settings = settings.model_copy(update={"seeding": "shared"})
+    host = host_of(settings)
+    described(host)
+    settings = with_binding(settings, host)
+    names = [own_name(name) for name in example.summary or ()]
+    if has_no_binding(experiment.config) or not row.has_result:
+        found = Found(names, "any", likely_mesa_seed(settings, replicate, host))
+    else:
+        found = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
+    _say_what_has_changed(host, row, console)
+    return script_of(
+        settings,
+        replicate,
+        host,
+        found,
+        lambda request: host.ask(request, lambda: None),
+        steps=spec.steps,
+        is_for_user=True,
+    )
+
+
+def _is_same(path: Path, file: File) -> bool:
+    if (
+        path.suffix == ".ipynb"
+        and path.is_file()
+        and content_hash(code_cells(path.read_bytes())) == file.meaning
+    ):
+        return True
+    return fingerprint(path) == file.meaning
+
+
+def _say_what_has_changed(host: Host, row: RunRow, console: Console) -> None:
+    version, root = host.checkout.version, host.checkout.project
+    use = Use.of(row.details.get("used", {}))
+    used = version.files.keys() if use is None else Contents(version).files_of(use)
+    changed = [
+        name
+        for name, file in version.files.items()
+        if name in used and not _is_same(root / name, file)
+    ]
+    record = DeliveryRecord(host.store.workspace)
+    if changed := [name for name in changed if not is_delivered(record, root / name)]:
+        console.print(
+            f"warning: {listed(changed)} changed since run {row.run_key[:12]}, so the script may give "
+            "other numbers in your folder. quorumlab replay without --script uses the stored files",
+            markup=False,
+            soft_wrap=True,
+        )

@@ -1,0 +1,197 @@
+"""The commands `run` and `resume`, and what `optimise` and `calibrate` share with them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.extend import extended, read_keys
+from quorumlab.flows.config.calibration import change_of_data
+from quorumlab.flows.config.command_line import of_the_study, with_more_command
+from quorumlab.flows.config.tables import with_state_of_fit
+from quorumlab.flows.environment import (
+    prepare_environment,
+)
+from quorumlab.flows.experiment import expect_finished, report_experiment
+from quorumlab.flows.failed_extension import SIZES, take_back
+from quorumlab.flows.launch import launch_study
+from quorumlab.flows.lost_tables import runs_with_lost_tables
+from quorumlab.flows.slurm.jobs import jobs_of
+from quorumlab.flows.slurm.status import show_job
+from quorumlab.flows.stored_settings import stored_config, stored_experiment
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.compat.modules import moved_member
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ExperimentConflict
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each_run, has_run
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.system.folders.workspace import (
+    Workspace,
+)
+from quorumlab.sim_core.versions.sharing import shared_in_words
+from quorumlab.sim_core.versions.store import version_of
+from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
+from quorumlab.tasks.history.generated_names import generated_names, with_name
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.plan import plan_experiment, renewed
+
+
+def launch_experiment(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    *,
+    execute: bool = True,
+    console: Console | None = None,
+    may_ask: bool = False,
+) -> None:
+    """Check the configuration, then run the experiment and show its progress.
+
+    Without `execute`, the results in the ledger are validated, written and published.
+
+    Raises:
+        UserError: before anything is started or written.
+        RunFailed: a run failed or is invalid.
+    """
+    if not execute:
+        name = config.experiment.name or plan_experiment(config, points).name
+        expect_finished(show_report(name, config, console))
+        return
+    _, failure = launch_study(config, points, console, may_ask=may_ask, waits=False)
+    if failure is not None:
+        raise failure
+
+
+def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
+    """Run a study that chooses its runs. With a `document`, print that file, and the rest to stderr.
+
+    Raises:
+        UserError: before anything is started or written.
+        RunFailed: a run failed or is invalid.
+    """
+    name, failure = launch_study(
+        config,
+        [],
+        Console(stderr=bool(document), highlight=False),
+        may_ask=True,
+        waits=bool(document),
+    )
+    folder = Workspace(config.workspace.expanduser().absolute()).experiment(name)
+    if document and (folder / document).is_file():
+        Console().print_json((folder / document).read_text("utf-8"))
+    if failure is not None:
+        raise failure
+
+
+def show_report(name: str, config: ExperimentConfig, console: Console | None = None) -> Outcome:
+    """Write, publish and show the results that the ledger has. The model is not needed."""
+    prepare_environment(config.workspace)
+    terminal = Terminal(console or Console(highlight=False))
+    with terminal.display:
+        return report_experiment(name, config, listener=terminal)
+
+
+def resume_experiment(
+    workspace: Path, name: str, console: Console | None = None, overrides: Sequence[str] = ()
+) -> None:
+    """Continue or extend a stored experiment. If nothing is left to simulate, the model is not needed.
+
+    Raises:
+        UserError: there is no such experiment, it cannot continue, or an override is refused.
+        RunFailed: a run failed or is invalid.
+    """
+    keys, terminal = read_keys(overrides), Terminal(console or Console(highlight=False))
+    if _resumes_a_job(workspace, name, keys, terminal.console):
+        return
+    with accepting_snapshot(), opened(workspace) as (place, ledger):
+        if not snapshot_to_read(place.database) and (sizes := take_back(ledger, name, keys)):
+            terminal.note(f"{name} goes back to what it was before its unfinished extension")
+            keys = {key: value for key, value in keys.items() if key not in sizes}
+        stored, config = find_experiment(ledger, name), stored_config(workspace, name)
+        is_simulated = _is_simulated(ledger, stored, config)
+    warn = terminal.warn
+    if change := change_of_data(config):
+        warn(change)
+    if not keys and is_simulated:
+        with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
+            deliver_pending(ledger, name, delivery)
+        expect_finished(show_report(name, config, console))
+        return
+    with accepting_snapshot():
+        config, points = renewed(*stored_experiment(workspace, name))
+        config, is_unnamed = with_state_of_fit(config), name in generated_names(config, stored.key)
+    if keys:
+        config, points = extended(config, points, keys)
+        if config.output.command and (more := of_the_study(overrides)):
+            config = with_more_command(config, ["quorumlab", "resume", name, *more])
+    if keys and is_unnamed:
+        # A name made from the settings stays with them, so that their command can be repeated.
+        config = with_name(config, None)
+    launch_experiment(config, method_of(config).given_points(points), console=console)
+
+
+def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
+    """Deal with an experiment that SLURM still has, or that its job has never entered in the ledger."""
+    if (job := next(iter(jobs_of(workspace, name)), None)) is None or job.progress.has_results:
+        return False
+    if job.is_active():
+        show_job(job, console, is_new=True)
+        if keys:
+            raise ExperimentConflict(f"{name} has a job. Wait for it or cancel it, then resume")
+        return True
+    if job.progress.name:
+        return False
+    if Workspace(job.workspace).has_ledger:
+        with accepting_snapshot(), opened(workspace) as (_, ledger):
+            stored = ledger.experiment(name)
+        if stored and (keys.keys() & SIZES or stored.updated_at > job.folder.stat().st_mtime):
+            return False
+    launch_experiment(*(extended(*job.study(), keys) if keys else job.study()), console=console)
+    return True
+
+
+def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) -> bool:
+    """Return whether nothing is left to run."""
+    method = method_of(config)
+    is_finished = stored.state == State.FINISHED  # failed runs are then part of its result
+    is_left = LACKS_RESULT & ~HAS_FAILED if is_finished else LACKS_RESULT
+    if has_run(ledger, stored.name, is_left) or runs_with_lost_tables(ledger, stored.name):
+        return False
+    if stored.state in ENDED:
+        return is_finished or method.is_complete(History(ledger, stored))
+    return not method.is_adaptive and _are_own(stored, each_run(ledger, stored.name), config)
+
+
+def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig) -> bool:
+    """Return whether results have an experiment's detail and files. Before 0.4.0, it took any."""
+    model, place = Provenance.of(stored_model(config.model)), {"workspace": config.workspace}
+    points = [experiment.config | point["settings"] | place for point in experiment.points]
+    return all(
+        row.detail == config.ledger.detail and model.can_reuse(points[row.point], row.details)
+        for row in rows
+    )
+
+
+def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
+    """Before a run of a user's model that delivers nothing, say where it can change files anyway."""
+    values = settings.model_dump(mode="json")
+    if "frozen" in values and (version := version_of(Path(values["workspace"]), values)):
+        console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)
+
+
+if not TYPE_CHECKING:  # today's code must not rely on this
+
+    def __getattr__(name: str) -> object:
+        return moved_member(__name__, name)

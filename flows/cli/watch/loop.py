@@ -1,0 +1,218 @@
+"""The rounds of `run --watch`. Each is an ordinary experiment, in a process that keeps its imports."""
+
+from __future__ import annotations
+
+import gc
+import os
+import time
+from collections.abc import Callable
+from functools import partial
+from importlib import import_module
+from pathlib import Path
+
+from rich.console import Console
+
+from quorumlab.flows.cli.watch.inputs import SOURCES, Inputs, plugin_files
+from quorumlab.flows.cli.watch.made import MadeExperiments
+from quorumlab.flows.cli.watch.saves import COST, Saves
+from quorumlab.flows.config.search_path import in_project, noting_files
+from quorumlab.flows.launch import keeping_old, launch_study
+from quorumlab.flows.terminal.errors import show_error
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+    Interrupted,
+    QuorumlabError,
+    RunFailed,
+    UserError,
+)
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.project import project_folder
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.model import External, ExternalSettings
+from quorumlab.sim_core.user_models.pool import close_spares, expect_next_version
+from quorumlab.sim_core.versions.store import forget_held
+from quorumlab.tasks.execution.process_executor import Preparation, spare_workers
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.session import Session
+
+Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
+OPENING = (
+    "--watch runs again after each save. Of its experiments, it keeps the first and the last two."
+)
+STORES_EVENTS = "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_ENABLED"
+
+
+class Saved(Interrupted):
+    """A file was saved, so the answer of this round would be out of date."""
+
+
+class _Round(Terminal):
+    """Shows one round, and stops it if a file is saved before its answer."""
+
+    def __init__(self, console: Console, saves: Saves, inputs: Inputs, told: set[str]) -> None:
+        super().__init__(console, explains=not told)
+        self.session: Session | None = None
+        self.flow_run: str | None = None
+        self.has_answer, self.notes = False, set[str]()
+        self._saves, self._inputs, self._told = saves, inputs, told
+        self.key, self._next_look = "", 0.0
+
+    def note(self, text: str) -> None:
+        if text not in self._told:  # such as how the model is called
+            super().note(text)
+        self.notes.add(text)
+
+    def registered(self, session: Session) -> None:
+        self.session = session
+        if session.config.orchestrator.kind == "prefect":
+            from prefect.runtime import flow_run
+
+            self.flow_run = flow_run.id
+        super().registered(session)
+
+    def provisional(self, table: Callable[[], ReportTable | None]) -> None:
+        if (began := time.monotonic()) >= self._next_look:
+            self.expect_no_save()
+            self._next_look = began + (time.monotonic() - began) / COST
+        super().provisional(table)
+
+    def compared(self, outcome: Outcome) -> None:
+        assert self.session is not None
+        self._inputs.read_runs(self.session.ledger.runs_of(outcome.name))
+        self._saves.watch(self._inputs.places)
+        self.expect_no_save()
+        self._inputs.count_restart([])
+        self.has_answer, self.key = bool(outcome.counts[State.FINISHED]), outcome.key
+        super().compared(outcome)
+
+    def expect_no_save(self) -> None:
+        if saved := self._saves.saved(self._inputs.is_output):
+            self._inputs.count_restart(saved)
+            raise Saved(f"stopped, because {_named(saved)} was saved")
+
+
+class Watch:
+    """Runs an experiment, and again after each save."""
+
+    def __init__(self, compose: Compose, console: Console) -> None:
+        self._compose, self._console = compose, console
+        self._saves, self._inputs, self._made = Saves(), Inputs(), MadeExperiments()
+        self._told: set[str] = set()
+        self._last: tuple[object, str] | None = None
+        """The settings and the key of the last round, if it has finished."""
+        self._preparations: list[Preparation] = []
+
+    def run(self) -> None:
+        """Go on until Ctrl-C.
+
+        Raises:
+            UserError: a plug-in was saved.
+        """
+        os.environ.setdefault(STORES_EVENTS, "false")  # they cannot be deleted with their flow run
+        self._console.print(OPENING, style="dim")
+        try:
+            with spare_workers() as start_workers:
+                while True:
+                    if is_over := self._round():
+                        self._made.thin_out(self._console)
+                    start_workers(self._preparations)
+                    for prepare in self._preparations:
+                        prepare()
+                    if is_over:
+                        gc.collect()
+                        self._console.print("waiting for a save; Ctrl-C ends", style="dim")
+                    try:
+                        self._announce(self._saves.wait())
+                    except KeyboardInterrupt:
+                        return
+        finally:
+            close_spares()
+            if names := self._made.names():
+                self._console.print(for_terminal(f"kept: {', '.join(names)}"))
+
+    def _announce(self, saved: list[Path]) -> None:
+        if plugins := sorted(plugin_files().intersection(saved)):
+            raise UserError(
+                f"{_named(plugins)} is part of a plug-in, which --watch cannot load again. Repeat the command"
+            )
+        self._console.print()
+        self._console.rule(
+            for_terminal(f"{time.strftime('%X')} saved: {_named(saved)}"), align="left"
+        )
+
+    def _round(self) -> bool:
+        """Run the experiment, and return whether that has come to an end, good or bad."""
+        self._saves.begin()
+        self._made.begin_round()
+        forget_held()
+        shown = _Round(self._console, self._saves, self._inputs, self._told)
+        try:
+            self._launch(shown)
+        except Saved:
+            return False
+        except QuorumlabError as error:
+            self._wait_out(error)
+        finally:
+            self._told = shown.notes or self._told
+            if (session := shown.session) is not None:
+                self._preparations = _preparations(session.config)
+                self._made.add(
+                    session.workspace.folder,
+                    session.name,
+                    shown.flow_run,
+                    has_answer=shown.has_answer,
+                )
+        return True
+
+    def _launch(self, shown: _Round) -> None:
+        last, self._last = self._last, None
+        with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
+            config, points = self._compose()
+        if config.executor.kind == "slurm":
+            raise ConfigurationError("--watch would submit a job for each save. Add executor=auto")
+        self._inputs.read_settings(config, points)
+        self._saves.watch(self._inputs.places)
+        shown.expect_no_save()
+        settings = config.model_dump(exclude={"frozen"}), points  # a comment changes `frozen`
+        if (
+            last is not None
+            and last[0] == settings
+            and last[1] == plan_experiment(config, points).key
+        ):
+            self._console.print("nothing has changed that the results depend on")
+            self._last = last
+            return
+        _, failure = launch_study(keeping_old(config), points, terminal=shown)
+        if failure is not None:
+            raise failure
+        self._last = settings, shown.key
+
+    def _wait_out(self, error: QuorumlabError) -> None:
+        """Show an error, and watch the whole project, since any file may mend it."""
+        label = "failed" if isinstance(error, RunFailed) else "error"
+        show_error(f"quorumlab: {label}: {error}")
+        known = self._saves.saved(self._inputs.is_output)
+        beside_code = {path.parent for path in self._inputs.of_settings if path.suffix == ".py"}
+        self._saves.watch({project_folder(), *beside_code, *self._inputs.places})
+        self._saves.saved(
+            lambda path: (
+                path not in known and (path.suffix not in SOURCES or self._inputs.is_output(path))
+            )
+        )
+
+
+def _preparations(config: ExperimentConfig) -> list[Preparation]:
+    """Return what this process and its workers can do for the next round, before the save."""
+    if not isinstance(config, ExternalSettings):
+        return []
+    return [partial(expect_next_version, config), partial(import_module, External.__module__)]
+
+
+def _named(files: list[Path]) -> str:
+    return listed(list(map(in_project, files)))

@@ -1,0 +1,162 @@
+"""Shared code for deployed flows, which a form or a schedule starts.
+
+Each is one flow run: the stages of its experiment are its own tasks. The worker's environment sets the
+workspace (`QUORUMLAB_WORKSPACE`) and default overrides (`QUORUMLAB_OVERRIDES`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from io import StringIO
+
+from prefect import get_run_logger
+from prefect.runtime import flow_run
+from rich.console import Console
+
+from quorumlab.flows.config.compose import compose_study
+from quorumlab.flows.deployed.run_names import free_name, given_name
+from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
+from quorumlab.flows.flow_run import FlowWork, attending, run_in_flow
+from quorumlab.flows.launch import Naming, prepare
+from quorumlab.flows.services.mlflow_pages import live_link
+from quorumlab.flows.slurm.submit import results_of, submit
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import RunFailed
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.ledger.flow_run_names import note_flow_run
+from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.system.folders.workspace import open_workspace
+from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.history.generated_names import name_apart, with_name
+from quorumlab.tasks.name import NamedPlan
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
+from quorumlab.tasks.prefect.flow_run_states import experiment_of_earlier_try, mark_flow_run
+from quorumlab.tasks.session import ProgressListener, Session
+
+
+def tell_flow(text: str) -> None:
+    """Add a line to the log of the flow run."""
+    get_run_logger().info("%s", text)
+
+
+@contextmanager
+def deployed() -> Iterator[None]:
+    """Do what every deployed flow does around its work: label the flow run, and attend to it.
+
+    A workspace that does not exist yet has no identity. It is made by the first experiment.
+    """
+    if (folder := workspace_folder()).is_dir():
+        mark_flow_run(folder)
+    with attending():
+        yield
+
+
+@waiting_for_other_hosts(tell_flow)
+def run_from_form(overrides: list[str]) -> str:
+    """Run an experiment as the work of the current flow run, and return its name.
+
+    Raises:
+        UserError: the configuration cannot be used, or exceeds the limits.
+        RunFailed: a run failed.
+    """
+    return run_composed(*compose_for_worker(overrides), run_name=given_name())
+
+
+def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
+    """Return an experiment or a search with the worker's workspace and overrides, on Ray by default.
+
+    Raises:
+        UserError: the configuration cannot be used.
+    """
+    folder = workspace_folder()
+    prepare_environment(folder)
+    everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
+    config, points = compose_study(everything, multirun=True)
+    return config.model_copy(update={"executor": preferring_ray(config.executor)}), points
+
+
+def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | None = None) -> str:
+    """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
+    with named_after(run_name, config) as named:
+        return run_prepared(prepare_in_flow(named, points))
+
+
+@contextmanager
+def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[ExperimentConfig]:
+    """Yield a configuration whose experiment is named after its flow run, unless it has a name."""
+    if run_name is None or config.experiment.name is not None:
+        yield config
+    elif (earlier := experiment_of_earlier_try()) is not None:
+        # After an edit of the model, the results of the earlier try are kept under another name.
+        section = config.experiment.model_copy(update={"name": earlier, "keep_old": True})
+        yield config.model_copy(update={"experiment": section})
+    else:
+        with free_name(config.workspace, run_name) as name:
+            if name != run_name:
+                tell_flow(f"There is an experiment {run_name} already, so this one is {name}")
+            yield with_name(config, name)
+
+
+def prepare_in_flow(
+    config: ExperimentConfig, points: list[Point], naming: Naming = name_apart
+) -> NamedPlan:
+    """Plan and name an experiment, also while a job on another host has the ledger."""
+    with accepting_snapshot():
+        return prepare(config, points, naming=naming)
+
+
+def run_prepared(named: NamedPlan) -> str:
+    """Run an experiment as the work of the current flow run, and return its name.
+
+    With `executor=slurm`, a job runs it while this flow waits, and the flow then reports its results.
+    """
+    config, plan, listener = named.config, named.plan, _FormListener()
+    tell_flow(f"Experiment {plan.name}: {len(plan.labels)} points, {len(plan.runs)} runs")
+    if config.executor.kind != "slurm":
+        run_in_flow(FlowWork.of(named, listener))
+        return plan.name
+    mark_flow_run(open_workspace(config.workspace).folder, plan.name)
+    with accepting_snapshot():
+        job = submit(config, named.points, plan)
+    with results_of(job, tell_flow):
+        run_in_flow(FlowWork(job.name, with_name(config, job.name), named.points, listener))
+    return plan.name
+
+
+class _FormListener(ProgressListener):
+    """Logs what a command would show only in its terminal."""
+
+    def __init__(self) -> None:
+        self._log, self._name = get_run_logger(), flow_run.name
+
+    def registered(self, session: Session) -> None:
+        note_flow_run(session.ledger, self._name, session.experiment())
+        if link := live_link(session):
+            self._log.info("MLflow: %s", link)
+
+    def changed(self, found: Findings, session: Session) -> None:
+        del session
+        self._log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
+
+
+def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
+    """Run a command and show its output in the log, as the answer, and under the key `name`.
+
+    Raises:
+        RunFailed: the work returns False.
+        QuorumlabError: as the command does.
+    """
+    prepare_environment(workspace_folder())
+    output = StringIO()
+    try:
+        succeeded = work(Console(file=output, width=120, no_color=True))
+    finally:
+        text = output.getvalue().rstrip()
+        get_run_logger().info("%s", text)
+        keep_for_programs(name, f"```text\n{text}\n```", name)
+        show_above_answer(f"```text\n{text}\n```", name)
+    if succeeded is False:
+        raise RunFailed(f"{name} found a problem. See the artifact of this flow run")

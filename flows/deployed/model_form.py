@@ -1,0 +1,201 @@
+"""A flow whose form has the parameters of a registered model, with their types and defaults."""
+
+from __future__ import annotations
+
+import inspect
+import keyword
+import math
+from collections.abc import Container, Iterator, Mapping
+from typing import Annotated, Any, Literal, NamedTuple
+
+from prefect import Flow, flow
+from pydantic import BaseModel, Field
+
+from quorumlab.flows.config.overrides import as_name, override_value
+from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.registered import (
+    OF_VALUES,
+    TABLES,
+    Registration,
+    is_word,
+    registered_models,
+    registration,
+)
+from quorumlab.flows.deployed.common import deployed, run_from_form
+from quorumlab.flows.deployed.sweep import (
+    MANY,
+    MAX_STEPS,
+    NameOrEmpty,
+    Replicates,
+    Seed,
+    Seeds,
+    Word,
+)
+from quorumlab.flows.environment import worker_overrides
+from quorumlab.sim_core.errors import as_sentence
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.text.messages import expect_known
+
+RESERVED = {
+    "self",
+    "cls",
+    "args",
+    "kwargs",
+    "return_state",
+    "wait_for",
+    *keyword.kwlist,
+    *dir(BaseModel),
+}
+"""Names that Python, Prefect or Pydantic do not allow for a flow's parameter."""
+TYPES: dict[str, Any] = {"bool": bool, "int": int, "float": float, "str": Word}
+Metrics = Annotated[
+    list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
+]
+METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
+NAME_HELP = "An experiment to repeat or extend. If empty, the Run Name names a new one."
+SEEDS_HELP = "Seeds that the model gets as they are. Their number sets the replicates."
+DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
+
+
+class FormField(NamedTuple):
+    """A field of a form, and the key that it sets."""
+
+    key: str
+    annotation: Any
+    default: Any
+    help: str
+
+
+def model_form(model: str) -> Flow[..., None]:
+    """Return the flow of a model in `conf/model`.
+
+    Raises:
+        ConfigurationError: there is no such model, or it cannot be loaded.
+    """
+    expect_known("model", [model], registered_models(), "conf/model")
+    found = registration([*worker_overrides(), f"model={model}"])
+    fields = _fields(found)
+
+    def form(**given: Any) -> None:
+        with deployed():
+            run_from_form([f"model={model}", *_overrides(found, fields, given)])
+
+    parameters = [
+        inspect.Parameter(
+            name, inspect.Parameter.KEYWORD_ONLY, default=each.default, annotation=each.annotation
+        )
+        for name, each in fields.items()
+    ]
+    form.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]
+    form.__annotations__ = {name: each.annotation for name, each in fields.items()}
+    summary = f"Run {model}. Give a field a list to compare its values."
+    helps = [f"    {name}: {each.help}" for name, each in fields.items() if each.help]
+    form.__doc__ = "\n".join([summary, "", "Args:", *helps])
+    return flow(name="model", description=summary, persist_result=False)(form)
+
+
+def _fields(model: Registration) -> dict[str, FormField]:
+    """Return the fields by name: the model's parameters, its intervention, then the size of the experiment."""
+    fields: dict[str, FormField] = {}
+    for key, default in _flat(model.parameters, model.choices):
+        name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
+        while name in RESERVED or name in fields or not name.isidentifier():
+            name = f"parameter_{name}"
+        own = model.descriptions.get(key, "")
+        text = f"{own and as_sentence(for_markdown(own))} {f'Sets {key}.' * (name != key)}".strip()
+        fields[name] = _parameter_field(model, key, default, text)
+    change = model.of_intervention()
+    for key, default in _flat(change.parameters, change.choices):
+        name = f"intervention_{as_name(key).replace('-', '_').replace('.', '_')}"
+        while name in fields:
+            name = f"experiment_{name}"
+        text = change.descriptions.get(key, f"Sets intervention.{key}.")
+        fields[name] = _parameter_field(change, key, default, text)
+    section, steps = model.config.experiment, model.config.simulation.steps
+    general = [
+        FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
+        FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),
+        FormField("experiment.seeds", Seeds, list(section.seeds or ()), SEEDS_HELP),
+        FormField("experiment.name", NameOrEmpty, "", NAME_HELP),
+    ]
+    metrics = list(model.config.comparison.metrics)
+    general.append(FormField("comparison.metrics", Metrics, metrics, METRICS_HELP))
+    if model.tables:
+        literal: Any = Literal
+        tables = literal[
+            tuple(dict.fromkeys(["", model.config.uncertainty.table or "", *model.tables]))
+        ]
+        general.append(FormField(TABLES, tables, model.config.uncertainty.table or "", DRAWS_HELP))
+    if steps > 1:
+        longest = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
+        general.insert(0, FormField("simulation.steps", longest, steps, "Length of each run."))
+    for field in general:
+        name = "draws" if field.key == TABLES else field.key.partition(".")[2]
+        while name in fields:
+            name = f"experiment_{name}"
+        fields[name] = field
+    return fields
+
+
+def _flat(
+    parameters: Mapping[str, Any], whole: Container[str], prefix: str = ""
+) -> Iterator[tuple[str, Any]]:
+    """Yield the dotted keys and defaults that an override can set and JSON can hold."""
+    for name, default in parameters.items():
+        key = f"{prefix}{name}"
+        if not name.replace("-", "_").isidentifier():
+            continue
+        if isinstance(default, dict) and key not in whole:
+            yield from _flat(default, whole, f"{key}.")
+        else:
+            is_finite = all(math.isfinite(v) for _, v in leaves(default) if isinstance(v, float))
+            yield key, default if is_finite else None  # an empty field leaves the default
+
+
+def _parameter_field(model: Registration, key: str, default: Any, text: str) -> FormField:
+    """Return a field that takes one value, or a list of values to sweep."""
+    choices = model.choices.get(key, ())
+    literal: Any = Literal
+    one: Any = int | float | bool | Word
+    if any(isinstance(each, list | dict) for each in (default, *choices)):
+        text = f"{text} Each item is one whole value.".strip()
+        return FormField(
+            f"{model.prefix}{key}",
+            Annotated[list[list[Any] | dict[str, Any] | None], MANY],
+            [default],
+            text,
+        )
+    is_code = key.partition(".")[0] in model.in_templates
+    if choices or (isinstance(default, str) and (is_code or not is_word(default))):
+        one = literal[tuple(each for each in (default, *choices) if each is not None)]
+        if {*choices} <= {default}:
+            text = f"{text} To offer other values, list them under choices.{model.prefix.removeprefix('parameters.')}{key} in the model's file.".strip()
+            return FormField(f"{model.prefix}{key}", one, default, text)
+    else:
+        kind = type(default).__name__
+        if default is None or (kind == "int" and model.types.get(key) == "float"):
+            kind = model.types.get(key, kind)
+        one = int | float | bool if is_code else TYPES.get(kind, one)
+    annotation = one | Annotated[list[one], MANY]
+    if key in model.needed:
+        return FormField(f"{model.prefix}{key}", annotation, inspect.Parameter.empty, text)
+    return FormField(
+        f"{model.prefix}{key}", annotation | None if default is None else annotation, default, text
+    )
+
+
+def _overrides(
+    model: Registration, fields: Mapping[str, FormField], given: Mapping[str, Any]
+) -> Iterator[str]:
+    for name, value in given.items():
+        field = fields[name]
+        if value in (field.default, []):
+            continue
+        if field.key in ("comparison.metrics", "experiment.seeds", TABLES):  # no sweeps
+            yield f"{field.key}={override_value(value or None)}"
+            continue
+        values = value if isinstance(value, list) else [value]
+        if field.key.partition(".")[0] in OF_VALUES:
+            for each in values:
+                model.check_key(field.key, each)
+        yield f"{field.key}={','.join(map(override_value, values))}"

@@ -1,0 +1,111 @@
+"""The deployed flow `experiment`. Commands use `flow_run`, since its form takes long to build."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from prefect import flow
+from prefect.context import FlowRunContext
+from prefect.runtime import flow_run
+from pydantic import BeforeValidator, GetJsonSchemaHandler
+
+from quorumlab.flows.config.registered import refuse_untrusted
+from quorumlab.flows.deployed.common import deployed, run_composed, tell_flow
+from quorumlab.flows.deployed.run_names import given_name
+from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.flow_run import (
+    FlowWork,
+    PrefectOrchestrator,
+    call_flow,
+    run_as_flow,
+    run_in_flow,
+)
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+)
+from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.history.generated_names import name_apart
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.session import ProgressListener
+
+__all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
+
+
+def _flow_run_name() -> str:
+    config: Any = flow_run.parameters["config"]
+    section = (config if isinstance(config, dict) else config.model_dump())["experiment"]
+    return str(flow_run.name if given_name() else section["name"] or section["title"])
+
+
+class NetworkForm:
+    """Gives the flow's form the settings of the network model."""
+
+    @staticmethod
+    def __get_pydantic_json_schema__(_: Any, handler: GetJsonSchemaHandler) -> dict[str, Any]:
+        """Return the schema of an experiment with networks."""
+        return handler(load_model("network").experiment.__pydantic_core_schema__)
+
+
+AnyExperiment = Annotated[
+    ExperimentConfig,
+    BeforeValidator(lambda given: experiment_config(given) if isinstance(given, dict) else given),
+    NetworkForm,
+]
+
+
+@flow(name="experiment", flow_run_name=_flow_run_name, persist_result=False)
+def experiment(
+    config: AnyExperiment,
+    points: list[Point],
+    execute: bool = True,  # noqa: FBT001 - a parameter of the flow
+) -> None:
+    """Run every replicate of every point that has no result yet, and publish the results.
+
+    Args:
+        config: The experiment.
+        points: The points to run. Leave it empty to run the configuration alone.
+        execute: Whether to execute runs.
+
+    Raises:
+        ConfigurationError: a deployed flow would write to another workspace than its worker's, or execute a
+            program that is not registered.
+        QuorumlabError: as `run_experiment`.
+    """
+    with deployed(), waiting_for_other_hosts(tell_flow):
+        config = _checked(config, points)
+        if not execute:
+            name = config.experiment.name
+            if name is None:
+                plan = plan_experiment(config, points)
+                name = name_apart(config, plan) or plan.name
+            run_in_flow(FlowWork(name, config, points, ProgressListener()))
+            return
+        run_name = given_name()
+        if run_name == config.experiment.title:  # this flow has named its run
+            run_name = None
+        run_composed(config, points, run_name)
+
+
+def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
+    """Return a configuration as a worker may run it, if it comes from a form."""
+    context = FlowRunContext.get()
+    if context and context.flow_run and context.flow_run.deployment_id:
+        asked, own = config.workspace.expanduser().absolute(), workspace_folder()
+        if asked != own:
+            raise ConfigurationError(
+                f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "
+                f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
+            )
+        refuse_untrusted(config, points)
+        if config.executor.sbatch:  # such options can write files and start programs
+            raise ConfigurationError(
+                "executor.sbatch: a form cannot set this. Put it into a study, or into QUORUMLAB_OVERRIDES "
+                "for the forms of models"
+            )
+        config = config.model_copy(update={"executor": preferring_ray(config.executor)})
+    return config

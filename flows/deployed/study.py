@@ -1,0 +1,146 @@
+"""The flow `study`: run a study as a dated experiment, and compare it with its earlier nights."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from prefect import flow, get_run_logger
+from prefect.runtime import flow_run
+
+from quorumlab.flows.config.overrides import quoted
+from quorumlab.flows.deployed.common import (
+    compose_for_worker,
+    deployed,
+    prepare_in_flow,
+    run_composed,
+    run_prepared,
+    tell_flow,
+)
+from quorumlab.flows.deployed.run_names import given_name
+from quorumlab.flows.deployed.sweep import Study
+from quorumlab.flows.speed.watch import with_speed
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.history.nights import (
+    SPEED_FOLDER,
+    Night,
+    Status,
+    accept_night,
+    dated_names,
+    judge_night,
+    name_for_tonight,
+    publish_night,
+    read_night,
+    write_night,
+)
+from quorumlab.tasks.monitoring.issues import Alerts, Issue
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs, show_above_answer
+from quorumlab.tasks.prefect.flow_run_states import mark_experiment_done
+
+
+def _flow_run_name() -> str:
+    return str(flow_run.name if given_name() else flow_run.parameters["study"])
+
+
+@flow(name="study", flow_run_name=_flow_run_name, persist_result=False)
+def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
+    """Run a study, and compare its results with those of its earlier nights.
+
+    If the model's code has changed, both versions are also timed, and a slowdown is reported.
+
+    Args:
+        study: A file in conf/study.
+        fail_on_worse: Fail if a metric is significantly worse, by more than the smallest effect.
+        accept: Make these results the new reference, even if they are worse.
+    """
+    alerts = Alerts(study, get_run_logger().warning)
+    try:
+        with deployed(), waiting_for_other_hosts(tell_flow):
+            night = _run_night(study, alerts, accept=accept)
+    except Exception as error:
+        issue = Issue(
+            "study",
+            "high",
+            f"the study failed: {without_logins(str(error))}",
+            "see its flow run in Prefect",
+        )
+        alerts.report([issue], time.time())
+        raise
+    if night is not None and night.slower:
+        advice = f"Its measurements are in experiments/{night.name}/{SPEED_FOLDER}"
+        alerts.report([Issue("slowdown", "high", night.headline, advice)], time.time())
+    if night is not None and night.status == Status.WORSE and fail_on_worse:
+        raise RunFailed(f"{night.headline} {night.advice}")
+
+
+def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
+    """Return the verdict; None for a search or a calibration, whose runs follow from results."""
+
+    def compose(more: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
+        return compose_for_worker([f"+study={quoted(study)}", *more])
+
+    config, points = compose(())
+    run_name = None if flow_run.name == study else given_name()
+    if method_of(config).explores:
+        run_composed(config, points, run_name)
+        return None
+    named = prepare_in_flow(config, points, partial(_dated_name, run_name))
+    config = named.config
+    run_prepared(named)
+    mark_experiment_done()
+    with opened(config.workspace) as (workspace, ledger):
+        night = judge_night(workspace, ledger, study, config)
+        if accept:
+            night = accept_night(workspace, ledger, night.name)
+    _announce(night, config)
+    if night.status == Status.WORSE:
+        alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
+    if config.executor.kind == "slurm":  # a login host is no place for a benchmark
+        return night
+    timed = with_speed(night, config, points, compose, tell_flow)
+    if timed != night:
+        workspace = Workspace(config.workspace)
+        now = read_night(workspace, night.name) or night  # it may have been accepted meanwhile
+        timed = timed.model_copy(update={"status": now.status, "decided_at": now.decided_at})
+        write_night(workspace, timed)
+        _announce(timed, config)
+    return timed
+
+
+def _announce(night: Night, config: ExperimentConfig) -> None:
+    with opened(config.workspace) as (_, ledger):
+        get_run_logger().info("%s", night.headline)
+        text = night.to_markdown()
+        keep_for_programs("regression", text, f"{night.name}: {night.status}")
+        show_above_answer(text, f"{night.name}: {night.outcome}")
+        try:
+            publish_night(ledger, night)
+        except ServiceUnavailable as error:
+            get_run_logger().warning("%s", str(error))
+
+
+def _dated_name(run_name: str | None, config: ExperimentConfig, plan: Plan) -> str:
+    title = run_name or config.experiment.name or config.experiment.title
+    if not Workspace(config.workspace).has_ledger:
+        return next(dated_names(title))
+    with opened(config.workspace) as (workspace, ledger):
+        return name_for_tonight(workspace, ledger, title, plan.key)
+
+
+def check_deployment_parameters(parameters: dict[str, Any]) -> None:
+    """Plan a deployment's study when it is registered, so that a mistake does not wait for the night.
+
+    Raises:
+        UserError: the study cannot be run.
+    """
+    plan_experiment(*compose_for_worker([f"+study={quoted(parameters['study'])}"]))

@@ -1,0 +1,201 @@
+"""Flows that you start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
+
+Prefect makes a form from a flow's signature and docstring, and validates the values again before the flow
+runs. There is no free text: names have a pattern, choices are listed, numbers have bounds.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Annotated, Any, Literal, NamedTuple
+
+from prefect import flow
+from pydantic import Field
+from pydantic_core import CoreSchema, core_schema
+from rich.console import Console
+
+from quorumlab.flows.cli.commands.compare_stored import compare_stored
+from quorumlab.flows.config.overrides import choices_of, override_value
+from quorumlab.flows.config.registered import WORD, registration
+from quorumlab.flows.deployed.common import deployed, run_command, run_from_form
+from quorumlab.flows.environment import worker_overrides, workspace_folder
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.system.folders.result_folder import ResultFolder
+from quorumlab.tasks.prefect.answer_artifact import keep_for_programs
+from quorumlab.tasks.prefect.artifacts import verdict_rows
+
+
+class ChoiceOf(NamedTuple):
+    """Accepts the choices of a group: the files in `conf/`, and plug-ins."""
+
+    group: str
+
+    def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
+        """Return a schema that lists them."""
+        choices = set(choices_of(self.group)) - {
+            "external"
+        }  # forms must not run arbitrary programs
+        return core_schema.literal_schema(sorted(choices))
+
+
+Study = Annotated[str, ChoiceOf("study")]
+Profile = Annotated[str, ChoiceOf("profile")]
+Executor = Annotated[str, ChoiceOf("executor")]
+Model = Annotated[str, ChoiceOf("model")]
+Detector = Annotated[str, ChoiceOf("detector")]
+Topology = Literal["complete", "ring", "lattice", "small_world", "scale_free", "random"]
+Dissemination = Annotated[str, ChoiceOf("dissemination")]
+Consensus = Annotated[str, ChoiceOf("consensus")]
+Adversary = Annotated[str, ChoiceOf("adversary")]
+
+MAX_STEPS = 100_000
+MAX_VALUES = 20
+"""Maximum length of a list in a form."""
+MANY = Field(max_length=MAX_VALUES)
+
+Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
+NameOrEmpty = Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_-]{0,63})?$")]
+"""A form sends an empty string for a field that was filled in and cleared."""
+Word = Annotated[str, Field(pattern=WORD)]
+Parameters = dict[
+    Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")],
+    Annotated[list[bool | int | float | Word], MANY],
+]
+Nodes = Annotated[int, Field(ge=2, le=10_000)]
+Steps = Annotated[int, Field(ge=1, le=MAX_STEPS)]
+Replicates = Annotated[int, Field(ge=1, le=1_000)]
+Seed = Annotated[int, Field(ge=0, le=2**63 - 1)]
+Seeds = Annotated[list[Seed], Field(max_length=1_000)]
+AdversaryShare = Annotated[float, Field(ge=0, le=1)]
+
+
+@flow(name="quickstart", persist_result=False)
+def quickstart(replicates: Replicates = 20, profile: Profile | None = None) -> None:
+    """Run the quick start: are five voters enough when one node in five colludes?
+
+    Args:
+        replicates: Runs per point, from 1 to 1,000.
+        profile: Resource preset for your machine.
+    """
+    overrides = ["+study=quickstart", f"experiment.replicates={replicates}"]
+    with deployed():
+        run_from_form([*overrides, *([f"profile={profile}"] if profile else [])])
+
+
+@flow(name="sweep", persist_result=False)
+def sweep(
+    name: NameOrEmpty | None = None,
+    study: Study | None = None,
+    profile: Profile | None = None,
+    model: Model | None = None,
+    parameters: Parameters = {},  # noqa: B006
+    detectors: Annotated[list[Detector], MANY] = [],  # noqa: B006
+    topologies: Annotated[list[Topology], MANY] = [],  # noqa: B006
+    disseminations: Annotated[list[Dissemination], MANY] = [],  # noqa: B006
+    consensus_rules: Annotated[list[Consensus], MANY] = [],  # noqa: B006
+    adversaries: Annotated[list[Adversary], MANY] = [],  # noqa: B006
+    adversary_shares: Annotated[list[AdversaryShare], MANY] = [],  # noqa: B006
+    nodes: Annotated[list[Nodes], MANY] = [],  # noqa: B006
+    steps: Steps | None = None,
+    replicates: Replicates | None = None,
+    seed: Seed | None = None,
+    executor: Executor | None = None,
+    shares_of_liars: Annotated[list[AdversaryShare], MANY] = [],  # noqa: B006
+    seeds: Seeds = [],  # noqa: B006
+) -> None:
+    """Run every combination of the values that you choose.
+
+    Empty fields take their values from the study, the profile or the defaults.
+
+    Args:
+        name: An experiment to repeat or extend. If empty, the Run Name names a new one.
+        study: Preset experiment. Its points are combined with the lists below.
+        profile: Resource preset for your machine.
+        model: Model to simulate: the built-in network, or one registered in conf/model.
+        parameters: Parameter values for a registered model, such as {"masks": [true, false]}.
+        detectors: Anomaly detectors that the nodes use.
+        topologies: Shapes of the network.
+        disseminations: Protocols that spread proposals and decisions.
+        consensus_rules: Voting rules that confirm a proposal.
+        adversaries: Behaviours of malicious nodes.
+        adversary_shares: Fractions of nodes that are malicious, from 0 to 1.
+        nodes: Network sizes, from 2 to 10,000.
+        steps: Length of each run, from 1 to 100,000.
+        replicates: Runs per point, from 1 to 1,000.
+        seed: Random seed of the experiment, 0 or greater.
+        executor: Backend that executes the runs.
+        shares_of_liars: The adversary shares, as programs of the first release pass them.
+        seeds: Seeds that a registered model gets as they are, one per replicate.
+    """
+    lists: dict[str, Sequence[object]] = {
+        "detector": detectors,
+        "topology": topologies,
+        "dissemination": disseminations,
+        "consensus": consensus_rules,
+        "adversary": adversaries,
+        "adversary.share": [*adversary_shares, *shares_of_liars],
+        "simulation.nodes": nodes,
+    }
+    single: dict[str, object] = {
+        "+study": study,
+        "model": model,
+        "profile": profile,
+        "executor": executor,
+        "experiment.name": name or None,
+        "experiment.replicates": replicates,
+        "experiment.seed": seed,
+        "experiment.seeds": override_value(seeds) if seeds else None,
+        "simulation.steps": steps,
+    }
+    overrides = [f"{key}={value}" for key, value in single.items() if value is not None]
+    with deployed():
+        if parameters:
+            chosen = registration([*worker_overrides(), *overrides])
+            for key, values in parameters.items():
+                for value in values:
+                    chosen.check(key, value)
+        overrides += [
+            f"{key}={','.join(map(str, values))}" for key, values in lists.items() if values
+        ]
+        overrides += [
+            f"parameters.{k}={','.join(map(override_value, v))}" for k, v in parameters.items()
+        ]
+        run_from_form(overrides)
+
+
+@flow(name="compare", persist_result=False)
+def compare(
+    experiments: Annotated[list[Name], Field(min_length=1, max_length=10)],
+    baseline: Annotated[str, Field(max_length=200)] | None = None,
+    against: NameOrEmpty | None = None,
+) -> None:
+    """Compare points of one or more experiments with a baseline: verdicts, and a page with plots.
+
+    Args:
+        experiments: Up to ten experiment names.
+        baseline: Point to compare with (EXPERIMENT/POINT for several experiments). By default the
+            configured baseline, or the first point.
+        against: An earlier experiment. Each point is then compared with the same point of that one.
+    """
+
+    def work(console: Console) -> None:
+        with opened(workspace_folder()) as (workspace, ledger):
+            page = (
+                workspace.experiment(experiment_called(ledger, experiments[0])) / "comparison.html"
+            )
+            with ResultFolder(page.parent).recording():
+                report, _ = compare_stored(
+                    ledger,
+                    experiments,
+                    console,
+                    against=against or None,
+                    baseline=baseline or None,
+                    html_file=page,
+                )
+        description = f"{', '.join(experiments)}: points compared with {report.baseline}"
+        keep_for_programs("verdicts", json.dumps(verdict_rows(report)), description)
+
+    with deployed():
+        run_command("comparison", work)

@@ -1,0 +1,1 @@
+"""The Python interface: `quorumlab.run` and its `Results`, for scripts and notebooks."""

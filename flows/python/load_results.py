@@ -1,0 +1,109 @@
+"""Read the results of an experiment from the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from datetime import UTC, datetime
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.python.results import Results
+from quorumlab.flows.terminal.experiments import swept_in
+from quorumlab.sim_core.analysis.results import collect_results, runs_frame
+from quorumlab.sim_core.analysis.series import expect_named
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
+from quorumlab.sim_core.ledger.counts import run_counts
+from quorumlab.sim_core.ledger.flow_run_names import experiment_called
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.system.folders.workspace import Workspace
+from quorumlab.tasks.report.origin import source_of
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+COLUMNS = ["name", "state", "model", "swept", "points", "runs", "finished", "last_run"]
+
+
+def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
+    """Return a row for each experiment of a workspace, the latest first.
+
+    The columns are `name`, `state`, `model`, `swept`, the numbers of `points`, `runs` and
+    `finished` runs, and the time `last_run`.
+
+    Examples:
+        >>> experiments().set_index("name").loc["tills", "swept"]
+        'tills=1,2,3'
+    """
+    import pandas as pd
+
+    rows, folder = [], chosen_workspace(workspace)
+    if workspace is not None or Workspace(folder).has_ledger:
+        with opened(folder) as (_, ledger):
+            for each in ledger.experiments():
+                runs, model = run_counts(ledger, each.name), source_of(each, folder).short_name
+                about = each.name, str(state_of(ledger, each)), model, swept_in(each)
+                counts = len(each.points), runs.runs, runs.finished
+                rows.append((*about, *counts, datetime.fromtimestamp(int(each.updated_at), UTC)))
+    return pd.DataFrame(rows, columns=COLUMNS)
+
+
+def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
+    """Return the results of an experiment so far.
+
+    `metrics` are expressions to add to `means`, `runs` and `points`, such as `"max(ill)"` or `"length"`.
+
+    Raises:
+        UserError: there is no such experiment or metric, or no workspace.
+
+    Examples:
+        >>> done = load("tills", metrics=["max(queue)"])
+        >>> done.state, done.runs["max(queue)"].size
+        ('finished', 30)
+    """
+    import pandas as pd
+
+    with opened(chosen_workspace(workspace)) as (place, ledger):
+        name = experiment_called(ledger, name)
+        experiment = find_experiment(ledger, name)
+        config = readable_config(experiment)
+        found = collect_results(ledger, name, metrics=metrics)
+        expect_named(ledger, found.records, metrics)
+        method, so_far = reading_method(config), History(ledger, experiment, found)
+
+        @cache
+        def conclude() -> Findings:
+            try:
+                return findings_of(method, so_far)
+            finally:
+                ledger.dispose()  # it connects again if series are read
+
+        if not method.is_sample:  # its tables come from series, which may be deleted later
+            conclude()
+        points = [
+            {"label": label, "metric": metric, **asdict(interval)}
+            for label, intervals in zip(found.labels, found.points, strict=True)
+            for metric, interval in intervals.items()
+        ]
+        return Results(
+            name,
+            experiment.state,
+            place.experiment(name),
+            config,
+            runs_frame(found.records),
+            found.steps,  # read while the ledger is open
+            pd.DataFrame(points),
+            found,
+            conclude,
+            so_far,
+        )
+
+
+def chosen_workspace(workspace: Path | str | None) -> Path:
+    """Return the folder that an argument names, by default the usual one."""
+    return Path(workspace).expanduser().absolute() if workspace else workspace_folder()

@@ -1,0 +1,35 @@
+"""Show charts in a notebook without the internet, from which Altair loads its scripts."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import altair as alt
+
+from quorumlab.flows.python.notebook.kernel import is_in_kernel
+from quorumlab.sim_core.findings.charts.theme import CONFIG, without_row_limit
+
+DESCRIPTION, RENDERER = "Results of a quorumlab experiment", "quorumlab"
+
+
+def for_caller(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
+    """Return a chart that a notebook shows as a picture, unless the user has chosen a renderer."""
+    chart = without_row_limit(chart)
+    if not is_in_kernel():
+        return chart
+    if alt.renderers.active == "default":
+        usual, options = alt.renderers.get(), alt.renderers.options
+        with alt.renderers.enable("svg"):
+            as_picture = alt.renderers.get()
+
+        def render(spec: dict[str, Any], **metadata: Any) -> Any:
+            is_ours = "params" not in spec and DESCRIPTION in json.dumps(spec, default=str)
+            renderer = as_picture if is_ours else usual  # other charts stay interactive
+            assert renderer is not None
+            style = {"config": CONFIG | spec.get("config", {})} if is_ours else {}
+            return renderer(spec | style, **metadata)
+
+        alt.renderers.register(RENDERER, render)
+        alt.renderers.enable(RENDERER, **options)
+    return chart.properties(description=DESCRIPTION)

@@ -1,0 +1,342 @@
+"""Write functions and classes from cells or a script, with all that they read, as one module.
+
+A definition keeps its source. What it has taken from other variables when its cell ran, such as a
+default or a base class, is replaced by what the object has now.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import dis
+import inspect
+import random
+import re
+import sys
+from collections import deque
+from collections.abc import Iterator
+from contextlib import contextmanager
+from enum import Enum
+from functools import reduce
+from textwrap import indent
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import Any, TypeVar
+
+import numpy as np
+
+from quorumlab.flows.python.imported.sources import FUNCTIONS
+from quorumlab.flows.python.notebook.cells import CannotCarry, Cells, FunctionNode, is_source_of
+from quorumlab.flows.python.notebook.draft import Draft
+from quorumlab.flows.python.notebook.outline import enclosed_by, members_of, outline
+from quorumlab.flows.python.notebook.values import IN_THE_MODEL, Values
+from quorumlab.sim_core.errors import ConfigurationError
+
+GENERATORS = {
+    random.Random: random.Random,
+    np.random.Generator: np.random.default_rng,
+    np.random.RandomState: np.random.RandomState,
+}
+READS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
+FIELD = ("field", "Field")
+IN_A_FILE = "Move it into a .py file, and import it"
+RUN_AGAIN = "Run its cell again, or start its script again. If that does not help, move it into a .py file, and import it"
+
+
+class Definitions(Values):
+    """Adds what a model reaches to a draft."""
+
+    def __init__(self, cells: Cells, draft: Draft, shared: dict[int, object]) -> None:
+        super().__init__(cells, draft, shared)
+        self.generators: list[str] = []
+        """The variables that are random generators. Each run makes its own."""
+        self._wanted = deque[tuple[str, str]]()
+        """Variables that functions read when they are called, each with its reader."""
+        self._bound, self._unfinished = set[str](), set[int]()
+
+    def finish(self) -> None:
+        """Add the variables that the functions so far read."""
+        while self._wanted:
+            self.bind(*self._wanted.popleft())
+        for name in sorted(self._bound):  # a definition may have added itself to one
+            if type(value := self.cells.variables.get(name)) in (list, dict, set):
+                with refusing(f"{name}, which the model reads,"):
+                    _expect_alike(name, value, getattr(self.draft.module, name))
+
+    def add(self, statement: str) -> None:
+        """Add a statement. If it calls a function from a cell, that gets its variables first."""
+        self.draft.add(statement, self.bind)
+
+    def bind(self, name: str, reader: str = "the model") -> bool:
+        """Give a name the value that it has in the notebook. Return whether that was still needed."""
+        known = self.cells.variables
+        if name in self._bound or name.startswith("__"):
+            return False
+        with refusing(f"{name}, which {reader} reads,"):
+            if name == "globals" and name not in known:
+                raise CannotCarry("it hides which variables are meant", "Use their names instead")
+            if name not in known and not (name == "display" and hasattr(builtins, name)):
+                return False
+            if self.cells.builtin_behind(known.get(name)) == name:
+                return False
+            self._bound.add(name)
+            value = known[name] if name in known else getattr(builtins, name)
+            if (text := self.expression(value, name)) != name:
+                self.add(f"{name} = {text}")
+        return True
+
+    def definition(self, value: Any, name: str) -> str | None:
+        """Return an expression for a definition from a cell, or a generator; None for other values."""
+        if type(value) in GENERATORS:
+            return self._generator(value, name or self.draft.new_name("generator"))
+        if isinstance(value, MethodType) or not (callable(value) or isinstance(value, TypeVar)):
+            return None
+        if member := self._as_member(value):
+            return member
+        if id(value) in self._unfinished:
+            raise CannotCarry("its definition needs a value that contains it", IN_A_FILE)
+        self._unfinished.add(id(value))
+        try:
+            if isinstance(value, type | TypeVar):
+                is_own = value.__module__ == self.cells.module_name
+                return self._class(value) if is_own else None
+            return self._decorated(value) or self._function(value)
+        finally:
+            self._unfinished.remove(id(value))
+
+    def _generator(self, value: object, name: str) -> str:
+        """Add a new generator. With its present state, all replicates would draw the same numbers."""
+        maker, seed = self.expression(GENERATORS[type(value)]), self.call(random.getrandbits, 32)
+        self.add(f"{name} = {maker}({seed})")
+        self.generators.append(name if name in self._bound else f"a {type(value).__name__}")
+        return self.named(value, name)
+
+    def _as_member(self, value: Any) -> str | None:
+        """Return an expression for a method or an inner class, such as `Agent.step`."""
+        first, *rest = str(getattr(value, "__qualname__", "")).split(".")
+        home = sys.modules.get(getattr(value, "__module__", ""))
+        owner = getattr(home, first, None) if rest else None
+        if owner and reduce(lambda at, part: getattr(at, part, None), rest, owner) is value:
+            return ".".join([self.expression(owner), *rest])
+        return None
+
+    def _name_for(self, value: object, name: str) -> str:
+        """Return the name of a definition, or a new one if a later cell has taken that."""
+        return name if self.cells.variables.get(name) is value else self.draft.new_name(name)
+
+    def _decorated(self, value: Any) -> str | None:
+        """Add a function that a library's decorator has wrapped."""
+        for function in () if self.cells.has_defined(value) else self.cells.functions_in(value):
+            if self.cells.variables.get(name := function.__code__.co_name) is value:
+                node = self.cells.function_node(function.__code__)
+                if isinstance(node, FUNCTIONS) and node.decorator_list:
+                    self._set_defaults(node, function)
+                    self._define(name, ast.unparse(node))
+                    _expect_alike(name, value, getattr(self.draft.module, name))
+                    return self.named(value, name)
+        return None
+
+    def _function(self, function: Any) -> str | None:
+        """Add a function without its decorators. What these have made of it is another value."""
+        if not self.cells.has_defined(function):
+            return None
+        node = self.cells.function_node(function.__code__)
+        self._set_defaults(node, function)
+        name = self._name_for(function, function.__name__)
+        if enclosed_by(function):
+            self._add_closure(name, function, node)
+        elif isinstance(node, ast.Lambda):
+            self._define(name, f"{name} = {ast.unparse(node)}")
+        else:
+            node.name, node.decorator_list = name, []
+            self._define(name, ast.unparse(node))
+        self.named(function, name)
+        copy = getattr(self.draft.module, name)
+        self._update(name, function, copy)
+        _expect_alike(name, function, copy)
+        return name
+
+    def _add_closure(self, name: str, function: FunctionType, node: FunctionNode) -> None:
+        enclosed, maker = enclosed_by(function), self.draft.new_name(f"make_{name.lstrip('_')}")
+        if any(isinstance(n, ast.Nonlocal) and enclosed.keys() & n.names for n in ast.walk(node)):
+            raise CannotCarry(f"{function.__name__} changes a nonlocal variable", IN_THE_MODEL)
+        if isinstance(node, ast.Lambda):
+            body = f"return {ast.unparse(node)}"
+        else:
+            node.decorator_list = []
+            enclosed = {k: v for k, v in enclosed.items() if k != node.name or v is not function}
+            body = f"{ast.unparse(node)}\nreturn {node.name}"
+        self._define(name, f"def {maker}({', '.join(enclosed)}):\n{indent(body, '    ')}")
+        self.add(f"{name} = {maker}({', '.join(map(self.expression, enclosed.values()))})")
+
+    def _class(self, kind: Any) -> str:
+        node, name = self.cells.class_node(kind), self._name_for(kind, kind.__name__)
+        if isinstance(node, ast.Call):
+            self._define(name, f"{name} = {ast.unparse(node)}")
+        else:
+            bases = zip(node.bases, vars(kind).get("__orig_bases__", kind.__bases__), strict=False)
+            node.bases = [
+                self._node(base) if self.cells.has_defined(base) else n for n, base in bases
+            ]
+            self._set_members(node, kind)
+            node.name = name
+            self._define(name, ast.unparse(node))
+        self.named(kind, name)
+        if isinstance(kind, type):
+            self._update(name, kind, getattr(self.draft.module, name))
+        return name
+
+    def _set_members(self, node: ast.ClassDef, kind: type) -> None:
+        """Put the present defaults and data of a class into its definition."""
+        members = vars(kind)
+        for each in node.body:
+            if isinstance(each, FUNCTIONS):
+                for function in self.cells.functions_in(members.get(each.name)):
+                    if is_source_of(each, function.__code__):
+                        self._set_defaults(each, function)
+            elif isinstance(each, ast.ClassDef) and isinstance(members.get(each.name), type):
+                self._set_members(each, members[each.name])
+            elif isinstance(each, ast.Assign | ast.AnnAssign) and each.value:
+                targets = each.targets if isinstance(each, ast.Assign) else [each.target]
+                name = ",".join(map(ast.unparse, targets))
+                if name in (fields := _fields_of(kind)):
+                    self._set_field(each, fields[name].default)
+                elif name in members and _is_data(name, kind):
+                    each.value = self._unless_recursive(members[name], each.value)
+
+    def _set_field(self, node: ast.Assign | ast.AnnAssign, default: object) -> None:
+        """Put the default of a field into `x: int = 1`, `field(default=1)` or `Field(1)`."""
+        call = node.value
+        if not isinstance(call, ast.Call) or ast.unparse(call.func).split(".")[-1] not in FIELD:
+            node.value = node.value if ast.unparse(node).endswith("...") else self._node(default)
+            return
+        call.args = [n if isinstance(n, ast.Constant) else self._node(default) for n in call.args]
+        for keyword in (each for each in call.keywords if each.arg == "default"):
+            keyword.value = self._node(default)
+
+    def _set_defaults(self, node: FunctionNode, function: FunctionType) -> None:
+        keywords, arguments = function.__kwdefaults__ or {}, node.args
+        arguments.defaults = list(map(self._node, function.__defaults__ or ()))
+        arguments.kw_defaults = [
+            self._node(keywords[each.arg]) if each.arg in keywords else None
+            for each in arguments.kwonlyargs
+        ]
+
+    def _unless_recursive(self, value: object, source: ast.expr) -> ast.expr:
+        """Return a value's node, unless it may hold instances of its class. `_update` sets those."""
+        is_filled_later = ast.unparse(source) in ("[]", "{}", "None", "set()", "list()", "dict()")
+        is_empty = type(value) in (list, dict, set) and not value
+        return source if is_filled_later and not is_empty else self._node(value)
+
+    def _node(self, value: object) -> ast.expr:
+        return ast.parse(self.expression(value), mode="eval").body
+
+    def _update(self, name: str, original: Any, copy: Any) -> None:
+        """Add what cells have changed in a class or function since its definition."""
+        if copy.__name__ != original.__name__:
+            self.add(f"{name}.__name__ = {original.__name__!r}")
+        if isinstance(original, type):
+            _expect_alike(name, original.__mro__, copy.__mro__)
+        ours, theirs = members_of(copy), members_of(original)
+        for key in sorted(ours.keys() - theirs.keys()):
+            self.add(f"del {name}.{key}")
+        for key, member in theirs.items():
+            if isinstance(member, type) and member.__qualname__ == f"{original.__qualname__}.{key}":
+                self._update(f"{name}.{key}", member, ours[key])
+            elif key not in ours or outline(member) != outline(ours[key]):
+                if type(member) is not original or not isinstance(member, Enum):
+                    self.add(f"{name}.{key} = {self.expression(member)}")
+                _expect_alike(f"{name}.{key}", member, vars(copy).get(key))
+
+    def _define(self, name: str, source: str) -> None:
+        """Add a definition, after the variables that it reads at once."""
+        tree = ast.parse(source)
+        for node in list(ast.walk(tree)):
+            self._quote_annotation(node)
+            if isinstance(node, ast.Attribute) and node.attr == "__subclasses__":
+                raise CannotCarry(
+                    "__subclasses__() hides which classes are meant", "List them instead"
+                )
+            if isinstance(node, ast.Subscript) and ast.unparse(node).endswith("modules[__name__]"):
+                raise CannotCarry(
+                    "sys.modules[__name__] hides which variables are meant",
+                    "Use their names instead",
+                )
+            if isinstance(node, ast.Attribute) and (module := self._module_at(node)):
+                self.expression(module)  # as after `import scipy.stats`
+            if isinstance(node, ast.Import):
+                self.draft.modules.update(alias.name for alias in node.names)
+            if isinstance(node, ast.ImportFrom):
+                self.draft.modules.add(self.cells.origin_of(node))
+            if isinstance(node, ast.Call) and getattr(node.func, "attr", "") in ("query", "eval"):
+                self._wanted += [(word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))]
+        source = ast.unparse(tree)
+        for variable, is_read_at_once in globals_in(self.draft.compiled(source)):
+            if is_read_at_once:
+                self.bind(variable, name)
+            else:
+                self._wanted.append((variable, name))
+        self.add(source)
+
+    def _quote_annotation(self, node: ast.AST) -> None:
+        """Quote one that names a class which comes later. In a cell, it has meant an earlier version."""
+        for field in ("annotation", "returns"):
+            if (annotation := getattr(node, field, None)) is not None:
+                names = (each.id for each in ast.walk(annotation) if isinstance(each, ast.Name))
+                if any(id(self.cells.variables.get(name)) in self._unfinished for name in names):
+                    setattr(node, field, ast.Constant(ast.unparse(annotation)))
+
+    def _module_at(self, node: ast.expr) -> ModuleType | None:
+        found = None
+        if isinstance(node, ast.Name):
+            found = self.cells.variables.get(node.id)
+        elif isinstance(node, ast.Attribute) and (package := self._module_at(node.value)):
+            found = getattr(package, node.attr, None)
+        return found if isinstance(found, ModuleType) and self.home_of(found) else None
+
+
+@contextmanager
+def refusing(what: str) -> Iterator[None]:
+    """Name what a block writes, if that fails.
+
+    Raises:
+        ConfigurationError: it cannot be written.
+    """
+    try:
+        yield
+    except (CannotCarry, RecursionError) as error:
+        is_deep = isinstance(error, RecursionError)
+        reason, advice = ("it is nested too deeply", IN_THE_MODEL) if is_deep else error.args
+        raise ConfigurationError(
+            f"{what} cannot be given to the runs: {reason}", advice=advice
+        ) from error
+
+
+def _expect_alike(name: str, original: object, copy: object) -> None:
+    if outline(original) != outline(copy):
+        raise CannotCarry(f"{name} is no longer what its source makes", RUN_AGAIN)
+
+
+def _fields_of(kind: type) -> dict[str, Any]:
+    return {
+        **vars(kind).get("__pydantic_fields__", {}),
+        **vars(kind).get("__dataclass_fields__", {}),
+    }
+
+
+def _is_data(name: str, kind: type) -> bool:
+    """Return whether an attribute of a class is what was assigned to it."""
+    return not issubclass(kind, Enum) and not hasattr(type(vars(kind)[name]), "__get__")
+
+
+def globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
+    """Yield the global names that code reads, each with whether a definition itself reads it."""
+    assigned = set()
+    for step in dis.get_instructions(code):
+        if step.opname == "STORE_NAME":
+            assigned.add(step.argval)
+        elif step.opname in READS and step.argval not in assigned:
+            yield step.argval, is_run_at_once
+    for inner in code.co_consts:
+        if isinstance(inner, CodeType):
+            is_class = not inner.co_flags & inspect.CO_NEWLOCALS
+            yield from globals_in(inner, is_run_at_once=is_run_at_once and is_class)

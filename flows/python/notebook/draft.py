@@ -1,0 +1,95 @@
+"""The text of a module while it is written. Each statement is executed at once, to check it."""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from collections.abc import Callable, Collection
+from pathlib import Path
+from types import CodeType, ModuleType
+
+from quorumlab.flows.python.notebook.cells import CannotCarry
+
+NAME = "_quorumlab_draft"
+LAZY_ANNOTATIONS = "from __future__ import annotations\n"
+MAX_BYTES = 8 * 2**20
+"""A version keeps no copy of a much larger file."""
+FROM_A_FILE = "Save the data in a file, and let the model read it"
+
+
+class Draft:
+    """Imports and other statements, with the module that they make."""
+
+    def __init__(self, path: Path, taken: Collection[str], *, has_lazy_annotations: bool) -> None:
+        """The module will be written to `path`. New names avoid those that are `taken`."""
+        self.path, self.module = path, ModuleType(NAME)
+        self.module.__file__ = str(path)
+        self.head: list[str] = []
+        """The first statements, which no later import may pass."""
+        self.imports: list[str] = []
+        self.modules: set[str] = set()
+        """Those that it imports, also inside its functions."""
+        self.first_line = LAZY_ANNOTATIONS * has_lazy_annotations
+        self.statements: list[str] = []
+        self._taken, self._counts, self._size = set(taken), dict[str, int](), 0
+
+    def new_name(self, word: str) -> str:
+        """Return a private name that is still free."""
+        name = stem = "_" + (word.lstrip("_") if word.isidentifier() else "value")
+        while name in self._taken:
+            self._counts[stem] = self._counts.get(stem, 1) + 1
+            name = f"{stem}_{self._counts[stem]}"
+        self._taken.add(name)
+        return name
+
+    def add_import(self, module: str, member: str, name: str) -> None:
+        """Import a module, or a member of it, under a name."""
+        text = f"from {module} import {member}" if member else f"import {module}"
+        text += f" as {name}" * (name != (member or module))
+        self._execute(self.compiled(text))
+        self.imports.append(text)
+        self.modules.add(module)
+
+    def add_to_head(self, texts: list[str]) -> None:
+        """Move all statements so far to the head, and add some that are not executed here."""
+        self.head += [*self.imports, *self.statements, *texts]
+        self.imports, self.statements = [], []
+
+    def add(self, text: str, provide: Callable[[str], bool] = lambda _: False) -> None:
+        """Add a statement. If it lacks a name, `provide` adds that first, and says whether it could.
+
+        Raises:
+            CannotCarry: it fails, or the file becomes too large.
+        """
+        self.expect_room(len(text))
+        self._size += len(text)
+        while True:
+            try:
+                self._execute(self.compiled(text))
+                break
+            except Exception as error:
+                if not (isinstance(error, NameError) and provide(error.name or "")):
+                    reason = f"making it again fails with {type(error).__name__}: {error}"
+                    raise CannotCarry(reason, "Move it into a .py file, and import it") from error
+        self.statements.append(text)
+
+    def expect_room(self, n_bytes: int) -> None:
+        """Check that more text would fit.
+
+        Raises:
+            CannotCarry: it would not.
+        """
+        if self._size + n_bytes > MAX_BYTES:
+            raise CannotCarry(f"the values take more than {MAX_BYTES >> 20} MB", FROM_A_FILE)
+
+    def compiled(self, text: str) -> CodeType:
+        """Return the code of a statement."""
+        with warnings.catch_warnings(action="ignore"):  # its cell has shown them
+            return compile(self.first_line + text, __file__, "exec", dont_inherit=True)
+
+    def _execute(self, code: CodeType) -> None:
+        sys.modules[NAME] = self.module  # dataclasses look it up
+        try:
+            exec(code, vars(self.module))  # noqa: S102 - the caller's own definitions
+        finally:
+            del sys.modules[NAME]

@@ -1,0 +1,93 @@
+"""Describe functions and classes, so that a copy can be compared with its original."""
+
+from __future__ import annotations
+
+import ast
+import warnings
+from datetime import date
+from enum import Enum, EnumType
+from functools import lru_cache
+from numbers import Number
+from pathlib import PurePath
+from types import CellType, CodeType, FunctionType
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.python.imported.bytecode import codes_in, functions_in, instructions
+from quorumlab.flows.python.notebook.cell_source import tree_of
+
+MAX_DEPTH = 8
+ANNOTATE = "__annotate_func__"
+
+
+def members_of(owner: Any) -> dict[str, Any]:
+    """Return the attributes of a class or function, without the records of Python and libraries."""
+    is_enum = isinstance(owner, EnumType)
+    private = "_" if is_enum else ("__", "_abc_")
+    members = {
+        name: member
+        for name, member in vars(owner).items()
+        if not name.startswith(private) or (isinstance(member, FunctionType) and name != ANNOTATE)
+    }
+    return members | dict(owner.__members__) if is_enum else members
+
+
+def enclosed_by(function: FunctionType) -> dict[str, Any]:
+    """Return the variables of the function around a function, as far as that one reads them."""
+    pairs = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    return {name: cell.cell_contents for name, cell in pairs if cell != CellType()}
+
+
+def outline(value: Any, depth: int = 0) -> object:
+    """Return the code and data in a value. Of a class, return only the name."""
+    if isinstance(value, type):
+        return value.__name__
+    if isinstance(value, FunctionType) and value.__globals__.get("__name__", "").startswith(
+        "IPython."
+    ):
+        value = getattr(value, "__wrapped__", value)  # the runs get the builtin behind its `open`
+    if isinstance(value, Enum):
+        return value.name, outline(value.value, depth + 1)
+    if value is None or isinstance(value, Number | str | bytes | PurePath | date):
+        return repr(value)
+    if isinstance(value, set | frozenset):
+        return sorted(repr(outline(item, depth + 1)) for item in value)
+    parts = _parts(value) if depth < MAX_DEPTH else []
+    code = _whatever_its_lines(value.__code__) if isinstance(value, FunctionType) else None
+    return outline(type(value)), code, [outline(part, depth + 1) for part in parts]
+
+
+def _whatever_its_lines(code: CodeType) -> list[object]:
+    """Return the instructions that code has after `ast.unparse`. Python's jumps depend on line breaks."""
+    own = instructions(code)
+    for as_written, unparsed in _both_ways(tree_of(code)):
+        if as_written.co_name == code.co_name and instructions(as_written) == own:
+            return instructions(unparsed)
+    return own
+
+
+@lru_cache(maxsize=1_000)
+def _both_ways(tree: ast.Module) -> list[tuple[CodeType, CodeType]]:
+    flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+    try:
+        with warnings.catch_warnings(action="ignore"):  # the cell has shown them
+            first = compile(tree, "", "exec", flags, dont_inherit=True)
+            second = compile(ast.unparse(tree), "", "exec", flags, dont_inherit=True)
+        return list(zip(codes_in(first), codes_in(second), strict=True))
+    except (SyntaxError, ValueError):  # the code is then compared as it is
+        return []
+
+
+def _parts(value: Any) -> list[object]:
+    if isinstance(value, list | tuple):
+        return list(value)
+    if isinstance(value, dict):
+        return [*value, *value.values()]
+    if hasattr(type(value), "to_numpy"):  # of pandas
+        return [value.to_numpy()]
+    if isinstance(value, np.ndarray):
+        return [value.tolist() if value.dtype.hasobject else value.tobytes()]
+    if isinstance(value, FunctionType):
+        return [value.__defaults__, value.__kwdefaults__, *enclosed_by(value).values()]
+    return list(functions_in(value))

@@ -1,0 +1,148 @@
+"""The output of an experiment in a notebook: one display that is updated."""
+
+from __future__ import annotations
+
+import io
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from uuid import uuid4
+
+from rich.console import Console
+
+from quorumlab.flows.python.notebook.kernel import running_shell
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.flows.terminal.tables import at_a_glance
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.page import template
+from quorumlab.tasks.session import Session
+
+CELL_ENDED = "post_run_cell"
+UPDATE_SECONDS = 0.5
+WIDTH, TABLE_LINES, MAX_STATEMENTS = 100, 14, 2
+
+
+class NotebookProgress(Terminal):
+    """Shows a bar, and then the answer. All that a terminal would show is behind a click."""
+
+    def __init__(self) -> None:
+        self._events, publish = running_shell().events, running_shell().display_pub.publish
+        self._publish = partial(publish, transient={"display_id": uuid4().hex})
+        self._printed = io.StringIO()
+        super().__init__(_plain_console(self._printed))
+        self._template, self._thread = template("progress"), threading.current_thread()
+        self._name, self._state, self._table, self._failure = "", "preparing", "", ""
+        self._edits, self._warnings = list[str](), list[str]()
+        self._found: Findings | None = None
+        self._is_over, self._next_update = False, 0.0
+        self._publish(self._content())
+
+    @property
+    def is_live(self) -> bool:
+        """Always true."""
+        return True
+
+    def stage(self, text: str) -> None:
+        """Show the stage."""
+        self._state = text
+        self._update()
+
+    def planned(self, plan: Plan, committed: dict[str, int]) -> None:
+        """Show the experiment's name and size."""
+        super().planned(plan, committed)
+        self._name = plan.name
+
+    def provisional(self, table: Callable[[], ReportTable | None]) -> None:
+        """Move the bar, and show the means so far."""
+        super().provisional(table)
+        if time.monotonic() >= self._next_update:
+            self._update()
+
+    def _show_table(self, table: Callable[[], ReportTable | None]) -> None:
+        if found := table():
+            console = _plain_console(text := io.StringIO())
+            console.print(at_a_glance(found, console, TABLE_LINES))
+            self._table = text.getvalue()
+
+    def warn(self, text: str) -> None:
+        """Show a warning."""
+        self._warnings.append(text)
+        self._update()
+
+    def changed(self, found: Findings, session: Session) -> None:
+        """Show what an edit has done."""
+        super().changed(found, session)
+        self._edits.append(". ".join([found.answer.heading, *found.answer.texts[:1]]))
+
+    def compared(self, outcome: Outcome) -> None:
+        """Show the first findings in place of the provisional means."""
+        super().compared(outcome)
+        self._found, self._table = outcome.conclusion, ""
+        self._update()
+
+    def finished(self, outcome: Outcome, session: Session) -> None:
+        """Show how the experiment has ended."""
+        super().finished(outcome, session)
+        counts, self._is_over = outcome.counts, True
+        self._state = (
+            f"{counts['finished']:,} of {counts['planned']:,} runs finished "
+            f"({counts['reused']:,} reused) in {outcome.wall_seconds:.0f} s"
+        )
+
+    def failed(self, text: str) -> None:
+        """Show the first failure."""
+        self._failure = self._failure or text
+
+    def close(self) -> None:
+        """Show the last state, also after an error or an interruption."""
+        if not self._is_over:
+            self._state, self._is_over = (
+                f"stopped after {self._n_ended:,} of {self._n_runs:,} runs",
+                True,
+            )
+        self._update()
+
+    def give_way_to(self, results: object) -> None:
+        """Drop the answer if the cell ends by showing these results, which have it too."""
+
+        def after_cell(ended: object) -> None:
+            self._events.unregister(CELL_ENDED, after_cell)
+            if getattr(ended, "result", None) is results:
+                self._found = None
+                self._update()
+
+        self._events.register(CELL_ENDED, after_cell)
+
+    def _update(self) -> None:
+        if threading.current_thread() is self._thread:  # only it belongs to the cell
+            self._next_update = time.monotonic() + UPDATE_SECONDS
+            self._publish(self._content(), update=True)
+
+    def _content(self) -> dict[str, str]:
+        line = f"{self._name}: {self._state}" if self._name else self._state
+        if self._n_runs and not self._is_over:
+            line += f", {self._n_ended:,} of {self._n_runs:,} runs"
+        headline, doubts = (self._found.headline, self._found.warnings) if self._found else ((), ())
+        statements = [*(each.text for each in headline[:MAX_STATEMENTS]), *self._edits]
+        warnings = dict.fromkeys([*self._warnings, *map(str, doubts)])
+        html = self._template.render(
+            line=line,
+            share=None if self._is_over else self._done / self._total,
+            printed=self._printed.getvalue(),
+            table=self._table,
+            statements=statements,
+            warnings=warnings,
+            failure=self._failure,
+        )
+        lines = line, *statements, *(f"warning: {text}" for text in warnings), self._failure
+        return {"text/html": html, "text/plain": "\n".join(filter(None, lines))}
+
+
+def _plain_console(file: io.StringIO) -> Console:
+    return Console(
+        file=file, width=WIDTH, highlight=False, force_terminal=False, force_jupyter=False
+    )

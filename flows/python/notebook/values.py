@@ -1,0 +1,302 @@
+"""Write the present value of a variable as Python code.
+
+Objects are taken apart as for `pickle`. Unlike a pickle, the text is the same in every process, so
+runs are reused after a restart. It can also be read, and searched for paths and secrets.
+"""
+
+from __future__ import annotations
+
+import base64
+import copy
+import copyreg
+import functools
+import math
+import os
+import sys
+import zlib
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from enum import Enum
+from itertools import accumulate
+from pathlib import Path, PurePath
+from types import ModuleType
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.python.imported.sources import is_own
+from quorumlab.flows.python.notebook.cells import CannotCarry, Cells
+from quorumlab.flows.python.notebook.draft import Draft
+from quorumlab.flows.python.notebook.outline import outline
+from quorumlab.sim_core.system.folders.project import project_folder
+
+MAX_READABLE = 1_000
+"""Longer arrays and bytes are compressed."""
+PROTOCOL = 4
+CHUNK_BYTES = 2**20
+IN_THE_MODEL = "Create it inside the model, and delete the one outside with `del`"
+
+
+class Values(ABC):
+    """Turns objects into expressions, and adds the statements that these need to a draft."""
+
+    def __init__(self, cells: Cells, draft: Draft, shared: dict[int, object]) -> None:
+        """`shared` are the containers that are reached twice, by id. If it grows, write again."""
+        self.cells, self.draft, self._shared = cells, draft, shared
+        self.names: dict[int, tuple[str, object]] = {}
+        """The name of each object that has one, by id. The object is kept, so its id stays taken."""
+        self._seen: dict[int, object] = {}
+        self._roots = {project_folder()} if cells.script else set()
+        """The folders of which each run of a script gets a private copy."""
+        if cells.script and not draft.path.is_relative_to(project_folder()):
+            self._roots.add(draft.path.parent)
+        self._root_names: dict[Path, str] = {}
+
+    @abstractmethod
+    def definition(self, value: Any, name: str) -> str | None:
+        """Return an expression for a definition from a cell, or a generator; None for other values."""
+
+    @abstractmethod
+    def add(self, statement: str) -> None:
+        """Add a statement to the draft."""
+
+    def expression(self, value: Any, name: str = "") -> str:
+        """Return an expression for a value. If that needs a name of its own, it gets `name`.
+
+        Raises:
+            CannotCarry: the value cannot be made again in another process.
+        """
+        kind = type(value)
+        if kind is float and not math.isfinite(value):
+            return self.call(float, repr(value))
+        if kind is bytes and len(value) > MAX_READABLE:
+            packed = base64.b64encode(self._compressed(value))
+            return f"{self.expression(zlib.decompress)}({self.expression(base64.b64decode)}({packed!r}))"
+        if (kind is str or isinstance(value, PurePath)) and (place := self._in_project(str(value))):
+            return place if kind is str else f"{self.expression(kind)}({place})"
+        if kind in (type(None), bool, int, float, str, bytes):
+            return repr(value)
+        if kind is tuple:
+            return f"({self._listed(value)}{',' * (len(value) == 1)})"
+        if id(value) in self.names:
+            return self.names[id(value)][0]
+        if home := self.home_of(value):
+            name = self.named(value, name or self.draft.new_name(home[1] or home[0].split(".")[-1]))
+            self.draft.add_import(*home, name)
+            return name
+        if kind in (list, dict, set):
+            return self._container(value, name)
+        return self.definition(value, name) or self._constant(value) or self._object(value, name)
+
+    def call(self, function: object, *arguments: object) -> str:
+        """Return the expression of a call."""
+        return f"{self.expression(function)}({self._listed(arguments)})"
+
+    def named(self, value: object, name: str) -> str:
+        """Note the name of an object, and return it."""
+        self.names[id(value)] = name, value
+        return name
+
+    def home_of(self, value: Any) -> tuple[str, str] | None:
+        """Return the module from which an object can be imported, and its name there."""
+        if isinstance(value, ModuleType):
+            is_importable = sys.modules.get(value.__name__) is value
+            is_other = vars(value) is not self.cells.variables
+            return (value.__name__, "") if is_importable and is_other else None
+        if self.cells.has_defined(value):
+            return None
+        if builtin := self.cells.builtin_behind(value):
+            return "builtins", builtin
+        for module in () if type(value) in (list, dict, set) else _likely_modules(value):
+            members = getattr(sys.modules.get(module), "__dict__", {})
+            if members is not self.cells.variables:
+                names = [name for name, member in list(members.items()) if member is value]
+                if names := [name for name in names if name != "_"]:
+                    return module, min(names, key=lambda n: n != getattr(value, "__name__", ""))
+        return self.cells.imported.get(id(value))
+
+    def as_it_is(self, value: object) -> object:
+        """Return a copy of data from a module of the user's. An import would lack what was changed in it."""
+        is_data = not (
+            callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object
+        )
+        home = self.home_of(value) if is_data else None
+        return copy.copy(value) if home and is_own(sys.modules[home[0]]) else value
+
+    def _compressed(self, content: bytes) -> bytes:
+        """Compress in parts, to give up early on data that is far too large."""
+        compressor, found = zlib.compressobj(), bytearray()
+        for start in range(0, len(content), CHUNK_BYTES):
+            found += compressor.compress(content[start : start + CHUNK_BYTES])
+            self.draft.expect_room(len(found) * 4 // 3)  # as base64
+        return bytes(found + compressor.flush())
+
+    def _in_project(self, text: str) -> str | None:
+        """Return an expression for an absolute path of a script, if runs have a private copy of it.
+
+        `Path(__file__).parent / "out.csv"` then means that copy, as it does in an imported file. As it
+        stands, it would make all runs write to one file, and tie an archive to this machine.
+        """
+        roots = [root for root in self._roots if f"{text}{os.sep}".startswith(f"{root}{os.sep}")]
+        if not roots:
+            return None
+        root = max(roots, key=lambda each: len(each.parts))
+        if root not in self._root_names:
+            system = self.expression(os)
+            place = f"{system}.getcwd()"
+            if self.draft.path.is_relative_to(root):  # this holds even if the model changes folder
+                place = f"{system}.path.abspath(__file__)"
+                for _ in self.draft.path.relative_to(root).parts:
+                    place = f"{system}.path.dirname({place})"
+            self._root_names[root] = self.draft.new_name("folder")
+            self.add(f"{self._root_names[root]} = {place}")
+        name, rest = self._root_names[root], text.removeprefix(str(root))
+        return f"({name} + {rest!r})" if rest else name
+
+    def _listed(self, values: Iterable[object]) -> str:
+        return ", ".join(map(self.expression, values))
+
+    def _container(self, value: Any, name: str) -> str:
+        if id(value) in self._seen:
+            self._shared[id(value)] = value
+        if id(value) not in self._shared:
+            self._seen[id(value)] = value
+            return self._display(value)
+        name = self.named(value, name or self.draft.new_name("shared"))
+        self.add(f"{name} = {self._display(type(value)())}")
+        self.add(f"{name} {'+' if type(value) is list else '|'}= {self._display(value)}")
+        return name
+
+    def _display(self, value: Any) -> str:
+        self.draft.expect_room(len(value))
+        if type(value) is list:
+            return f"[{self._listed(value)}]"
+        if type(value) is dict:
+            pairs = (f"{self.expression(k)}: {self.expression(v)}" for k, v in value.items())
+            return f"{{{', '.join(pairs)}}}"
+        items = _in_order(value)
+        return f"{self.expression(type(value))}([{self._listed(items)}])"
+
+    def _constant(self, value: Any) -> str | None:
+        """Return an expression for some values that cannot change."""
+        if isinstance(value, Enum) and value.name in type(value).__members__:
+            return f"{self.expression(type(value))}[{value.name!r}]"
+        if isinstance(value, np.generic) and type(value.item()) in (bool, int, float, str):
+            return None if value.dtype.kind in "mM" else self.call(type(value), value.item())
+        if type(value) is frozenset:
+            return self._display(value)
+        if type(value) in (staticmethod, classmethod):
+            return self.call(type(value), value.__func__)
+        if type(value) is property:
+            return self.call(property, value.fget, value.fset, value.fdel)
+        return None
+
+    def _object(self, value: Any, name: str) -> str:
+        maker, arguments, state, items, pairs, setter = self._as_view(value, name) or _parts_of(
+            value
+        )
+        if type(value).__module__.startswith("pandas."):
+            state = _without_cache(state)
+        made = self.call(maker, *arguments)
+        if id(value) in self.names:  # one of the arguments refers to it
+            return self.names[id(value)][0]
+        name = self.named(value, name or self.draft.new_name(type(value).__name__.lower()))
+        self.add(f"{name} = {made}")
+        if items := list(items or ()):
+            self.add(f"{name}.extend([{self._listed(items)}])")
+        for key, item in pairs or ():
+            self.add(f"{name}[{self.expression(key)}] = {self.expression(item)}")
+        if getattr(value, "__dict__", None) is value:
+            self.add(f"{name}.__dict__ = {name}")
+        elif setter is not None:
+            self.add(self.call(setter, value, state))
+        elif state is not None and hasattr(value, "__setstate__"):
+            self.add(f"{name}.__setstate__({self.expression(state)})")
+        elif state is not None:
+            self._add_attributes(value, name, *(state if type(state) is tuple else (state, {})))
+        return name
+
+    def _as_view(self, value: Any, name: str) -> tuple[Any, ...] | None:
+        """Return the parts of a variable's array, if it shares its memory with that of another."""
+        if not name or type(value) is not np.ndarray:
+            return None
+        whole = value.base if type(value.base) is np.ndarray else value
+        if self._seen.setdefault(id(whole), value) is not value:
+            self._shared[id(whole)] = whole
+        is_plain = whole.flags.c_contiguous and not whole.dtype.hasobject
+        if whole is value or id(whole) not in self._shared or not is_plain:
+            return None
+        offset = value.ctypes.data - whole.ctypes.data
+        return np.ndarray, (value.shape, value.dtype, whole, offset, value.strides), *[None] * 4
+
+    def _add_attributes(self, value: object, name: str, own: Any, slots: Any) -> None:
+        kept = {key: part for key, part in (own or {}).items() if not self._is_cache(value, key)}
+        if kept:
+            self.add(f"{name}.__dict__.update({self._display(kept)})")
+        for key, part in slots.items():
+            self.add(self.call(setattr, value, key, part))
+
+    def _is_cache(self, value: object, attribute: str) -> bool:
+        """Return whether a library fills an attribute on reading, as a graph does with its views."""
+        member = getattr(type(value), str(attribute), None)
+        is_cached = isinstance(member, functools.cached_property)
+        return is_cached and not self.cells.functions_in(member)
+
+
+def _parts_of(value: Any) -> tuple[Any, ...]:
+    """Return the six parts of `__reduce_ex__`."""
+    kind = type(value)
+    is_readable = kind is np.ndarray and value.ndim and 0 < value.size <= MAX_READABLE
+    if is_readable and value.dtype.kind in "biuf" and value.flags.c_contiguous:
+        return np.array, (value.tolist(), str(value.dtype)), None, None, None, None
+    reason = (
+        f"it is or holds a {kind.__module__.split('.')[0]}.{kind.__name__}, which cannot be stored"
+    )
+    if kind.__module__.split(".")[0] in ("IPython", "ipykernel", "ipywidgets", "marimo"):
+        raise CannotCarry(reason, "Give the model plain values instead")
+    try:
+        reducer = copyreg.dispatch_table.get(kind)
+        parts = reducer(value) if reducer else value.__reduce_ex__(PROTOCOL)
+    except Exception as error:  # each library raises its own
+        raise CannotCarry(reason, IN_THE_MODEL) from error
+    if isinstance(parts, str):
+        raise CannotCarry(reason, IN_THE_MODEL)
+    return (*parts, None, None, None, None)[:6]
+
+
+def _likely_modules(value: Any) -> Iterator[str]:
+    """Yield the modules that may have an object, each package before its parts."""
+    owners = [value, type(getattr(value, "__self__", value))] if callable(value) else [type(value)]
+    for owner in owners:
+        if isinstance(module := getattr(owner, "__module__", None), str):
+            yield from accumulate(module.split("."), "{}.{}".format)
+    yield "types"  # for NoneType
+
+
+def _in_order(members: Any) -> list[Any]:
+    """Return the members of a set in one order for all processes: one that makes the same set, if found."""
+    if not _has_steady_hash(present := tuple(members)):
+        return sorted(members, key=lambda each: repr(outline([each, getattr(each, "__dict__", 0)])))
+    if tuple(set(present)) != present:
+        with suppress(TypeError):  # numbers beside tuples
+            return sorted(members)
+    return list(present)
+
+
+def _without_cache(state: Any) -> Any:
+    """Return the state of an object of pandas, without what reading it has added.
+
+    If pandas renames its private `_cache`, the model still gets the same values. The text would only
+    change when a cell reads the object, so runs would be repeated that could have been reused.
+    """
+    if type(state) is tuple:
+        return tuple(map(_without_cache, state))
+    return {k: v for k, v in state.items() if k != "_cache"} if type(state) is dict else state
+
+
+def _has_steady_hash(value: object) -> bool:
+    """Return whether a set of such values has the same order in every process."""
+    if isinstance(value, tuple):
+        return all(map(_has_steady_hash, value))
+    return isinstance(value, int | float | np.number) and not isinstance(value, Enum)

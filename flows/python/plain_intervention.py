@@ -1,0 +1,80 @@
+"""Turn the argument `intervention` of `quorumlab.run` into the values of points."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Mapping
+from typing import Any
+
+from quorumlab.flows.config.given import Given
+from quorumlab.flows.python.model_objects import model_text
+from quorumlab.flows.python.notebook.cells import Cells
+from quorumlab.flows.python.plain_parameters import is_json, labels_of, values_of
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION
+
+
+class InterventionArgument:
+    """The values of each key. As in `parameters`, a list is swept. `apply` also takes functions."""
+
+    def __init__(self, given: Any) -> None:
+        """Read a dictionary, or None.
+
+        Raises:
+            ConfigurationError: it is neither, or has a value that a configuration cannot hold.
+        """
+        if not isinstance(given, Mapping | None) or not all(type(k) is str for k in given or ()):
+            raise ConfigurationError(
+                f'expected a dictionary such as {{"step": 400, "tax": [0, 0.01]}}, not {shortened(repr(given))}',
+                key=SECTION,
+            )
+        self._columns = {
+            f"{SECTION}.{name}": values_of(name, each) for name, each in (given or {}).items()
+        }
+        for key, values in self._columns.items():
+            for value in values:
+                if not is_json(value) and not (key == APPLY_KEY and callable(value)):
+                    raise ConfigurationError(
+                        f"{shortened(repr(value))} is no number, text, list or dictionary. To sweep, "
+                        'pass a list. To set another object, make it in a function under "apply"',
+                        key=key,
+                    )
+        self._functions = self._columns.get(APPLY_KEY, [])
+        self._labels = labels_of(self._functions)
+
+    def given_keys(self) -> list[str]:
+        """Return an override without a value for each key."""
+        return [f"{key}=" for key in self._columns]
+
+    def from_cells(self) -> dict[str, object]:
+        """Return the functions that runs cannot import, by their labels. They are written to a file."""
+        pairs = zip(self._labels, self._functions, strict=True)
+        return {
+            label: function
+            for label, function in pairs
+            if callable(function) and Cells.of(function).functions_in(function)
+        }
+
+    def rows(self, places: Mapping[str, str]) -> list[tuple[Given, ...]]:
+        """Return the values of each combination, given the places of the functions `from_cells`.
+
+        Raises:
+            ConfigurationError: runs cannot import one of the other functions.
+        """
+        columns = dict(self._columns)
+        if self._functions:
+            pairs = zip(self._labels, self._functions, strict=True)
+            columns[APPLY_KEY] = [places.get(label) or _place_of(each) for label, each in pairs]
+        given = ([Given(key, value) for value in values] for key, values in columns.items())
+        return list(itertools.product(*given))
+
+
+def _place_of(function: Any) -> str | None:
+    if callable(function) and not hasattr(function, "__qualname__"):
+        raise ConfigurationError(
+            f"expected a function, not {shortened(repr(function))}. Pass the function itself, and "
+            "its other arguments beside it in the dictionary",
+            key=APPLY_KEY,
+        )
+    return model_text(function)

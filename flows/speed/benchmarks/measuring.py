@@ -1,0 +1,90 @@
+"""Repeated samples of cases, and their statistics.
+
+Samples of a case alternate with those of its reference, so that background load affects both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from rich.console import Console
+from rich.markup import escape
+from rich.progress import track
+
+from quorumlab.flows.speed.benchmarks.samples import Sample
+from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.tasks.monitoring.environment import describe_environment
+
+FIGURES = {"std": "sd", "50%": "median", "95%": "p95", "99%": "p99", "count": "n"}
+"""Maps pandas' names of statistics to those in a report."""
+PROGRAM_FIGURES = ("driver_seconds", "disk_mb")
+"""Fields of `Sample` whose medians are in the results of whole programs."""
+
+
+@dataclass(frozen=True)
+class Case:
+    """A benchmark case."""
+
+    name: str
+    unit: str
+    sample: Callable[[], Sample | tuple[float, float]]
+    reference: Case | None = None
+    """Measured alternately with this case. Their ratio is comparable between machines."""
+    warm_up: Callable[[], object] | None = None
+    """A smaller version of `sample`, to fill caches. By default, a sample is thrown away."""
+
+
+def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str, Any]:
+    """Warm up each case, take `repeat` samples, and return the report.
+
+    Raises:
+        QuorumlabError: a measured program fails at its warm-up, or each time.
+    """
+    return new_report([row for case in cases for row in _measure_case(case, repeat, console)])
+
+
+def new_report(results: Sequence[dict[str, Any]]) -> dict[str, Any]:
+    """Return a report of these results, with the time and the machine."""
+    at, machine = datetime.now(UTC).isoformat(timespec="seconds"), describe_environment()
+    return {"at": at, "commit": machine.pop("git_commit"), "machine": machine, "results": results}
+
+
+def _measure_case(case: Case, repeat: int, console: Console) -> list[dict[str, Any]]:
+    turns = [case] if case.reference is None else [case, case.reference]
+    title = escape(case.name)
+    with console.status(f"warming up {title}"):
+        for each in turns:
+            (each.warm_up or each.sample)()
+    samples = []
+    for _ in track(range(repeat), title, console=console, disable=not console.is_terminal):
+        try:
+            samples.append([Sample(*each.sample()) for each in turns])
+        except QuorumlabError as error:
+            console.print(str(error), markup=False)
+    if not samples:
+        raise QuorumlabError(f"{case.name} failed each time")
+    rate = len(samples) / repeat
+    rows = [
+        {"name": each.name, "unit": each.unit, "success_rate": rate, **statistics(found)}
+        for each, found in zip(turns, zip(*samples, strict=True), strict=True)
+    ]
+    if case.reference is not None:
+        ratios = [ours.value / other.value for ours, other in samples]
+        median = float(np.median(ratios))
+        rows[0]["ratio"] = {"to": case.reference.name, "median": median, "samples": ratios}
+    return rows
+
+
+def statistics(samples: Sequence[Sample]) -> dict[str, Any]:
+    """Return the figures that a report has for the samples of one case."""
+    table = pd.DataFrame(samples)
+    described = table["value"].describe([0.5, 0.95, 0.99]).rename(FIGURES)
+    figures = {str(name): None if pd.isna(x) else x for name, x in described.to_dict().items()}
+    used = {name: float(table[name].median()) for name in PROGRAM_FIGURES if table[name].count()}
+    peak, values = float(table["peak_rss_mb"].max()), table["value"].tolist()
+    return figures | used | {"n": len(values), "peak_rss_mb": peak, "samples": values}

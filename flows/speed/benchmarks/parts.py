@@ -1,0 +1,75 @@
+"""Parts of quorumlab that are timed inside this process, and NumPy's time for the same random numbers."""
+
+from __future__ import annotations
+
+from collections import deque
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache, partial
+
+import numpy as np
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.speed.benchmarks.samples import seconds_of
+from quorumlab.sim_core.runs.batch import Job, simulate_jobs
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.system.machine.operating_system import usable_processors
+
+FEATURES = 8
+
+
+def simulate_replicates(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
+    """Return the milliseconds of a replicate of one point, divided by `per`."""
+    jobs = _jobs(replicates, nodes, flows, steps)
+    return 1e3 * seconds_of(deque, simulate_jobs(jobs), 0) / replicates / per
+
+
+@cache
+def _jobs(replicates: int, nodes: int, flows: int, steps: int) -> list[Job]:
+    size = {"nodes": nodes, "flows_per_node": flows, "steps": steps}
+    config, _ = compose_experiment(
+        ["model=network", *(f"simulation.{key}={value}" for key, value in size.items())]
+    )
+    part = config.model_part()
+    return [(RunSpec(f"{number:064x}", part, 1, number), None) for number in range(replicates)]
+
+
+def draw(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
+    """Return the milliseconds that NumPy alone takes to draw the normals of a replicate."""
+    rng, out = np.random.default_rng(1), np.empty(nodes * flows * FEATURES, dtype=np.float32)
+    draws = (rng.standard_normal(out=out, dtype=np.float32) for _ in range(replicates * steps))
+    return 1e3 * seconds_of(deque, draws, 0) / replicates / per
+
+
+def draw_on_all_processors(runs: int) -> float:
+    """Return the seconds that all processors take to draw the normals of runs of 50 x 20 x 50."""
+    n_workers = usable_processors()
+    shares = [runs // n_workers] * n_workers
+    with ThreadPoolExecutor(n_workers) as pool:
+        return seconds_of(lambda: list(pool.map(lambda share: draw(share, 50, 20, 50), shares)))
+
+
+def use_ledger(what: str) -> float:
+    """Time an `insert` of 1,000 rows (median) or a concurrent `query` (p95), in milliseconds."""
+    from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
+    from quorumlab.sim_core.built_in.engine.entries import VOTE, make_entries
+    from quorumlab.sim_core.ledger.engine import open_engine
+    from quorumlab.sim_core.ledger.rows import insert_entries
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+
+    n = np.arange(1_000)
+    votes = make_entries(VOTE, 1_000, step=n // 50, proposal=n // 50, node=n % 50, ballot=1)
+
+    def insert(run: int) -> None:
+        with ledger.engine.begin() as connection:
+            insert_entries(connection, ENTRY_TABLES["vote"], [(run, votes)])
+
+    with TemporaryFolder() as folder, ThreadPoolExecutor(1) as pool:
+        engine = open_engine(folder / "ledger.db")
+        ledger = Ledger(engine, CheckpointFolder(folder / "checkpoints"))
+        writing = pool.map(partial(seconds_of, insert), range(50))
+        queries = [seconds_of(ledger.row_counts, {0: 1}) for _ in range(100 * (what == "query"))]
+        inserted = list(writing)
+        ledger.dispose()
+    return 1e3 * float(np.percentile(queries, 95) if queries else np.median(inserted))

@@ -1,0 +1,90 @@
+"""Keep a report in the workspace, where trends read it, and log it to MLflow."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from quorumlab.flows.speed.benchmarks.measuring import PROGRAM_FIGURES
+from quorumlab.flows.speed.benchmarks.reports import FOLDER, write_report
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.text.escaping import for_markdown, for_mlflow, for_terminal
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, optional_files, user_name
+
+FIGURES = ("peak_rss_mb", "import_seconds", "warm_up_seconds", *PROGRAM_FIGURES)
+PARAMETERS = ("study", "night", "model")
+"""The keys of a report that tell its run from others in MLflow's tables."""
+MAX_TAG = 4_000
+
+
+def keep_report(report: Mapping[str, Any], workspace: Path, output: Path | None = None) -> Path:
+    """Write a report to a new file of the workspace, and to `output`. Return the former."""
+    stem = report["at"].replace(":", "")
+    files = (workspace / FOLDER / f"{stem}{f'_{n}' if n > 1 else ''}.json" for n in count(1))
+    file = next(each for each in files if not each.exists())
+    for path in filter(None, (file, output)):
+        write_report(report, path)
+    return file
+
+
+def publish_report(
+    report: Mapping[str, Any],
+    files: Sequence[Path],
+    workspace: Path,
+    tracking: TrackingConfig,
+    warn: Callable[[Text], object],
+) -> None:
+    """Log a report as a run of the MLflow experiment `benchmarks`, if MLflow is available."""
+    if tracking.kind == "off":
+        return
+    problems: list[str] = []
+    title = " ".join(filter(None, [report.get("title"), report.get("model"), report["at"]]))
+    tags = {
+        "mlflow.user": user_name(),
+        "quorumlab.model_version": report.get("model_version"),
+        "mlflow.source.git.commit": report.get("commit"),
+        "mlflow.note.content": "\n\n".join(map(for_markdown, report.get("sentences", ()))),
+    }
+    try:
+        with mlflow_client(tracking, workspace) as client:
+            number = find_experiment(client, FOLDER, workspace)
+            given = {name: shortened(text, MAX_TAG) for name, text in tags.items() if text}
+            run = client.create_run(number, run_name=shortened(title, 200), tags=given).info.run_id
+            for name in filter(report.get, PARAMETERS):
+                client.log_param(run, name, shortened(report[name], MAX_TAG))
+            for name, value in _metrics(report).items():
+                client.log_metric(run, for_mlflow(name), value)
+            with optional_files(client, tracking, run, problems):
+                for file in files:
+                    client.log_artifact(run, str(file))
+            client.set_terminated(run)
+    except ServiceUnavailable as error:
+        warn(for_terminal(f"the report is in {files[0]} only: {error}"))
+    if problems:
+        warn(for_terminal(f"MLflow has the figures, but its artifact store refused {files[0]}"))
+
+
+def _metrics(report: Mapping[str, Any]) -> dict[str, float]:
+    """Return the median of each result under its name, and its other figures as NAME.FIGURE.
+
+    A result's name has the settings that differ from the model's defaults, so an edit can change it.
+    The points of a night are therefore also logged by their labels, as seconds/LABEL and so on.
+    """
+    metrics = {"exponent": report["growth"]["exponent"]} if "growth" in report else {}
+    for row in report["results"]:
+        more = {key: row[key] for key in FIGURES if row.get(key) is not None}
+        if "ratio" in row:
+            more["ratio"] = row["ratio"]["median"]
+        if "against" in row:
+            more["time_ratio"] = row["against"]["time_ratio"]
+        metrics |= {row["name"]: row["median"]} | {f"{row['name']}.{k}": v for k, v in more.items()}
+        if "point" in row:
+            figures = {"seconds": row["median"], "time_ratio": more["time_ratio"]}
+            metrics |= {f"{name}/{row['point']}": value for name, value in figures.items()}
+    return metrics

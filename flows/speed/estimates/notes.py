@@ -1,0 +1,51 @@
+"""What a model says about itself in a dry run."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+
+from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.sim_core.model_interface.capabilities import Rehearsing
+from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.schema import ModelSettings
+
+MAX_RUN_SECONDS = 2.0
+"""Longer runs are not rehearsed, since a rehearsal may repeat them."""
+MAX_SECONDS = 30.0
+"""A rehearsal is given up after this time. With another seed, a run may take much longer."""
+
+
+class _TimeIsOver(Exception):
+    """Ends a rehearsal."""
+
+
+def notes_on(trial: Trial, settings: ModelSettings) -> list[Note]:
+    """Return the notes of a point's rehearsal, or as many as there are without one.
+
+    Raises:
+        QuorumlabError: a run fails.
+    """
+    model = load_model(settings.model)
+    return [*_rehearsed(Rehearsing.of(model), trial, settings), *model.notes_on(settings)]
+
+
+def _rehearsed(model: Rehearsing, trial: Trial, settings: ModelSettings) -> Sequence[Note]:
+    seconds = trial.seconds
+    if model.rehearses_every_step:
+        settings, seconds = trial.spec.config, seconds * trial.share
+    deadline = time.monotonic() + MAX_SECONDS
+
+    def check_time(_: int) -> None:
+        if time.monotonic() > deadline:
+            raise _TimeIsOver
+
+    if not trial.segments:
+        return model.notes_without_rehearsal(settings, None, {})
+    if seconds < MAX_RUN_SECONDS:
+        with suppress(_TimeIsOver):
+            return model.rehearsal_notes(settings, trial.spec.seed, check_time)
+    last = trial.segments[-1]
+    return model.notes_without_rehearsal(settings, last.metrics, last.details)

@@ -1,0 +1,93 @@
+"""Choose which points a dry run tries, and for how long."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from statistics import mean, median
+
+import numpy as np
+
+from quorumlab.flows.speed.estimates.trial import Trial, time_together, try_run, warm_up
+from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.sim_core.runs.simulate import RunSpec
+
+MAX_POINTS = 64
+SAMPLED_SECONDS = 6.0
+"""No further point is tried after this time. The longest trial does not count, so that it hides no others."""
+MAX_SECONDS = 30.0
+"""A run without steps is given up when the trials have taken this long."""
+NEGLIGIBLE_SECONDS = 5.0
+"""If all runs together take less, start-up dominates and rough times are enough."""
+BATCHED_POINTS, BATCH_RUNS, BATCH_SECONDS = 4, 25, 0.5
+"""Limits on trying runs again in a batch, as workers execute them."""
+
+
+def try_points(
+    runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
+) -> dict[int, Trial]:
+    """Return trials of some points, given the runs of all. `announce` gets the label of each.
+
+    Raises:
+        QuorumlabError: a run fails.
+    """
+    trials: dict[int, Trial] = {}
+    durations = [0.0]
+    for point in _in_order_of_trial(list(runs))[:MAX_POINTS]:
+        if sum(durations) - max(durations) > SAMPLED_SECONDS or sum(durations) > MAX_SECONDS:
+            break
+        first = runs[point][0].resolved()
+        announce(first.point)
+        began = time.monotonic()
+        warm_up(first)
+        trials[point] = try_run(first, time.monotonic() + MAX_SECONDS - sum(durations))
+        durations.append(time.monotonic() - began)
+    total = mean(trial.seconds for trial in trials.values()) * sum(map(len, runs.values()))
+    return trials if total < NEGLIGIBLE_SECONDS else trials | _in_batches(trials, runs)
+
+
+def _in_order_of_trial(points: list[int]) -> list[int]:
+    """Return the ends first, which are often the extremes. A regular stride could miss a factor of a grid.
+
+    >>> _in_order_of_trial([0, 1, 2]), _in_order_of_trial([7])
+    ([0, 2, 1], [7])
+    """
+    between = np.random.default_rng(0).permutation(points[1:-1]).tolist()
+    return list(dict.fromkeys([points[0], points[-1], *between]))
+
+
+def _in_batches(
+    alone: Mapping[int, Trial], runs: Mapping[int, Sequence[RunSpec]]
+) -> dict[int, Trial]:
+    """Return the trials of runs that are faster in a batch. A few are timed, and the rest gain as much."""
+    batches = {
+        point: _batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)
+        for point, trial in alone.items()
+    }
+    faster = [point for point, batch in batches.items() if len(batch) > 1]
+    gains = {
+        point: _time(batches[point]) / alone[point].seconds for point in faster[:BATCHED_POINTS]
+    }
+    return {
+        point: replace(
+            alone[point], seconds=alone[point].seconds * gains.get(point, median(gains.values()))
+        )
+        for point in faster
+    }
+
+
+def _batch(specs: Sequence[RunSpec], alone: Trial) -> Sequence[RunSpec]:
+    """Return the replicates that advance together, or as many as are over soon one after the other."""
+    n_together = Sizing.of(specs[0].model).together(specs[0].config)
+    if n_together > 1 and alone.seconds / specs[0].steps < BATCH_SECONDS / BATCH_RUNS:
+        return specs[: min(BATCH_RUNS, n_together)]
+    return specs[: min(BATCH_RUNS, int(BATCH_SECONDS / alone.seconds))]
+
+
+def _time(batch: Sequence[RunSpec]) -> float:
+    first = batch[0]
+    warm_up(first)
+    size = Sizing.of(first.model).together(first.config)
+    parts = (batch[start : start + size] for start in range(0, len(batch), size))
+    return mean(time_together(part, BATCH_SECONDS) for part in parts)

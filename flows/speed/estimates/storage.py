@@ -1,0 +1,91 @@
+"""Measure what runs store, by writing their trials to a temporary ledger."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Mapping
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.retention import size_of
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+
+MEASURABLE_BYTES = 256 * 1024
+"""A ledger grows by pages, so copies of small runs are stored until it has grown by this much."""
+
+
+class Stored(NamedTuple):
+    """What one run of the full horizon stores."""
+
+    ledger_bytes: float
+    file_bytes: float
+    """Its checkpoints, and the files that it writes."""
+
+
+def measure_storage(trials: Mapping[int, Trial]) -> dict[int, Stored]:
+    """Return what a run of each point stores. Trials without segments are left out."""
+    complete = {point: trial for point, trial in trials.items() if trial.segments}
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(TemporaryFolder()))
+        ledger = Ledger(open_engine(folder / "ledger.db"), CheckpointFolder(folder / "checkpoints"))
+        stack.callback(ledger.dispose)
+        return {
+            point: _measure(ledger, trial, MEASURABLE_BYTES / len(complete))
+            for point, trial in complete.items()
+        }
+
+
+def _measure(ledger: Ledger, trial: Trial, enough_bytes: float) -> Stored:
+    before, checkpoints_before = _ledger_bytes(ledger), _checkpoint_bytes(ledger)
+    n_copies, grown = 0, 0
+    while grown < enough_bytes:
+        more = max(1, n_copies)
+        _store(ledger, trial, more)
+        n_copies, grown = n_copies + more, _ledger_bytes(ledger) - before
+    checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
+    files = sum(len(content) for segment in trial.segments for content in segment.files.values())
+    outputs = [each for s in trial.segments if s.outputs for each in s.outputs.entries]
+    large = {name for segment in trial.segments for name in segment.large_files}
+    files += sum(output.size for output in outputs if output.stored_name in large)
+    return Stored(grown / n_copies / trial.share, checkpoints + trial.part_bytes + files)
+
+
+def _store(ledger: Ledger, trial: Trial, n_copies: int) -> None:
+    """Register, claim and commit copies of a trial's run under new keys."""
+    specs = [replace(trial.spec, run_key=secrets.token_hex(32)) for _ in range(n_copies)]
+    name, now = secrets.token_hex(8), time.time()
+    experiment = Experiment(
+        name=name,
+        key=name,
+        state=State.RUNNING,
+        config={},
+        points=[],
+        environment={},
+        created_at=now,
+        updated_at=now,
+    )
+    ledger.register(experiment, [(0, spec) for spec in specs])
+    claims = ledger.claim(name, specs).claims
+    for segment in trial.segments:
+        copies = [(claim, replace(segment, run_key=claim.run_key)) for claim in claims]
+        for error in filter(None, ledger.commit_all(copies)):
+            raise error
+
+
+def _ledger_bytes(ledger: Ledger) -> int:
+    size = size_of(ledger.engine)
+    return size.database - size.free
+
+
+def _checkpoint_bytes(ledger: Ledger) -> int:
+    files = (ledger.workspace / "checkpoints").rglob("*")
+    return sum(file.stat().st_size for file in files if file.is_file())
