@@ -1,10 +1,12 @@
 """Modules that have moved are found under the names that the releases gave them."""
 
+import sys
 from importlib import import_module
 from importlib.util import find_spec
 
 import pytest
 
+import quorumlab.sim_core
 from quorumlab.sim_core.compat.modules import MOVED, RENAMED_IN
 from tests.support.docs.pages import ROOT
 
@@ -67,3 +69,26 @@ def test_member_that_left_its_module_is_still_found_there():
     today = import_module("quorumlab.sim_core.project_versions")
     assert old.ProjectVersions is today.ProjectVersions
     assert not hasattr(old, "Nothing")
+
+
+@pytest.mark.parametrize(
+    ("old", "today"),
+    [
+        ("sim_core.models.external.reuse", "sim_core.user_models.reuse"),
+        ("sim_core.models.external.worker.hooks", "sim_core.user_models.model_process.hooks"),
+        ("sim_core.network.traffic.base", "sim_core.built_in.engine.traffic.base"),
+        ("flows.api", "flows.python.api"),
+    ],
+)
+def test_module_of_a_moved_folder_is_not_executed_twice(old, today):
+    assert import_module(f"quorumlab.{old}") is import_module(f"quorumlab.{today}")
+
+
+def test_folder_that_git_leaves_behind_does_not_hide_the_moved_one(tmp_path, monkeypatch):
+    (tmp_path / "network" / "traffic" / "__pycache__").mkdir(parents=True)
+    monkeypatch.setattr(
+        quorumlab.sim_core, "__path__", [*quorumlab.sim_core.__path__, str(tmp_path)]
+    )
+    for name in ("quorumlab.sim_core.network", "quorumlab.sim_core.network.traffic"):
+        monkeypatch.delitem(sys.modules, name, raising=False)
+    assert "synthetic" in import_module("quorumlab.sim_core.network.traffic").TRAFFIC
