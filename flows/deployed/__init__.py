@@ -4,8 +4,12 @@ Their entry points are public, and leave out this folder: `quorumlab.flows.sweep
 `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.
 """
 
-from functools import partial
+from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.compat.modules import moved_member
+if not TYPE_CHECKING:
 
-__getattr__ = partial(moved_member, __name__)
+    def __getattr__(name: str) -> object:
+        """Return a name of the module that a release had in the place of this package."""
+        from quorumlab.sim_core.compat.modules import moved_member
+
+        return moved_member(__name__, name)

@@ -220,6 +220,7 @@ MOVED = {
     f"quorumlab.{_EXTERNAL}.edits.editable": ["sim_core.user_models.edits.document"],
     # Moved after 0.5.0.
     "quorumlab.sim_core.models": [],
+    "quorumlab.flows.deployed": ["flows.deployed.common"],
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": [f"{_COMPARISON}.sweeps.two_groups"],
@@ -230,16 +231,6 @@ MOVED_MEMBERS = {
     "quorumlab.flows.cli.commands.run.profile_run": "flows.cli.commands.profile",
     "quorumlab.flows.cli.services.benchmark": "flows.cli.speed",
     "quorumlab.flows.cli.services.profile": "flows.cli.speed",
-    **{
-        f"quorumlab.flows.deployed.{name}": "flows.deployed.common"
-        for name in (
-            "compose_for_worker",
-            "run_command",
-            "run_composed",
-            "run_from_form",
-            "tell_flow",
-        )
-    },
 }
 """Each name that has left a module which still exists, and the module that has it now."""
 RENAMED = {
@@ -324,9 +315,11 @@ def moved_member(module: str, name: str) -> Any:
     Raises:
         AttributeError: no such name has moved.
     """
-    if (today := MOVED_MEMBERS.get(f"{module}.{name}")) is None:
-        raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    return getattr(import_module(f"quorumlab.{today}"), name)
+    today = MOVED_MEMBERS.get(f"{module}.{name}")
+    if today is not None:
+        return getattr(import_module(f"quorumlab.{today}"), name)
+    # A package may have taken the name of an old module. Then Python never asks `spec_of` for that one.
+    return getattr(_View(module, [f"quorumlab.{each}" for each in MOVED.get(module, ())]), name)
 
 
 def _is_of_first_release(module: str) -> bool:
@@ -367,7 +360,7 @@ class _View(ModuleType):
         modules = (import_module(each) for each in self._modules)
         is_first = _is_of_first_release(self.__name__)
         renamed = RENAMED if is_first else RENAMED_IN.get(self.__name__, {})
-        if name == "__all__":
+        if name == "__all__" and self._modules:
             names = {each for module in modules for each in vars(module) if each[0] != "_"}
             return sorted(names | {old for old, new in renamed.items() if new in names})
         if f"{self.__name__}.{name}" in MOVED:

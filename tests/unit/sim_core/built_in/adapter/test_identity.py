@@ -165,10 +165,10 @@ def test_only_code_changes_the_meaning_of_a_source(old: str, new: str, is_same: 
 def test_model_version_changes_with_the_code_of_the_network_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, make_config: MakeConfig
 ):
-    module = tmp_path / "network" / "detectors" / "moments.py"
+    module = tmp_path / "built_in" / "engine" / "detectors" / "moments.py"
     module.parent.mkdir(parents=True)
     module.write_text((identity.FOLDER / "detectors" / "moments.py").read_text())
-    monkeypatch.setattr(identity, "FOLDER", tmp_path / "network")
+    monkeypatch.setattr(identity, "FOLDER", tmp_path / "built_in" / "engine")
 
     def key_after(old: str, new: str) -> str:
         text = module.read_text()
