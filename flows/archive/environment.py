@@ -21,7 +21,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.user_models.cluster import RELEASE
 from quorumlab.sim_core.user_models.frozen import executable_of
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.pool import described
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
@@ -214,11 +214,11 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
     """
     store = VersionStore(settings.workspace)
     stored = store.version(settings.frozen)
-    host = Host(settings, Version(**stored.model_dump() | {"libraries": {}}), store)
+    loaded = LoadedModel(settings, Version(**stored.model_dump() | {"libraries": {}}), store)
     try:
-        found = described(host)["libraries"] | executable_of(settings)
+        found = described(loaded)["libraries"] | executable_of(settings)
     finally:
-        host.close()
+        loaded.close()
     today = {name: found.get(name, "none") for name in stored.libraries}
     if not (changes := library_differences(stored.libraries, today)):
         return settings.frozen, []

@@ -34,7 +34,7 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
-from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import version_of
 
@@ -208,8 +208,8 @@ def registration(overrides: Sequence[str]) -> Registration:
         found: dict[str, Any] = {}
         docstrings: list[str] = []
         if isinstance(config, ExternalSettings):
-            found = host_of(config).signature(config)
-            docstrings = host_of(config).description.get("docstrings", [])
+            found = loaded_model_of(config).signature(config)
+            docstrings = loaded_model_of(config).description.get("docstrings", [])
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices
     return Registration(

@@ -21,7 +21,7 @@ from quorumlab.sim_core.versions.version import Version, file_differences
 
 def differences(new: Subject, old: Subject) -> list[str]:
     """Return the model, the files and the defaults that have changed."""
-    before, after = old.host.checkout.version, new.host.checkout.version
+    before, after = old.loaded.checkout.version, new.loaded.checkout.version
     no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
     covered = {name: file for name, file in before.files.items() if name not in no_inputs}
     changes = file_differences(Version(**before.model_dump() | {"files": covered}), after)
@@ -61,7 +61,7 @@ def expect_own_files(new: Subject, old: Subject) -> None:
     Raises:
         UserError: they have, so today's code would be compared with itself.
     """
-    checkout, today = old.host.checkout, new.host.checkout.version.meanings
+    checkout, today = old.loaded.checkout, new.loaded.checkout.version.meanings
     before, command = checkout.version, "" if old.is_python else old.settings.program
     named = {*before.named, *words_in(command), *command.split()}
     paths = {*old.read_outside, *filter(os.path.isabs, named)}

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from quorumlab.flows.speed.benchmarks.measuring import new_report, statistics
-from quorumlab.flows.speed.benchmarks.samples import Sample
+from quorumlab.flows.speed.benchmarks.samples import Reading
 from quorumlab.flows.speed.versions import Speed
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.settings import name_of
@@ -17,7 +17,7 @@ Row = dict[str, Any]
 
 def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
     """Return a report with the project's commit, and the libraries that the model has run with."""
-    version = subject.host.checkout.version
+    version = subject.loaded.checkout.version
     about = {"model": name_of(subject.settings.program), "libraries": version.libraries}
     about |= {"model_version": version.code}
     return new_report(rows) | about | {"commit": version.commit, "is_dirty": version.is_dirty}
@@ -25,7 +25,7 @@ def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
 
 def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Row:
     """Return the figures of one point. `seconds` are the times of its runs without warm-up."""
-    figures = statistics([Sample(each, timing.peak_mb) for each in seconds])
+    figures = statistics([Reading(each, timing.peak_mb) for each in seconds])
     apart = {
         "import_seconds": timing.import_seconds,
         "import_rss_mb": timing.import_mb,

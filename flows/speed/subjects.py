@@ -22,10 +22,10 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
 from quorumlab.sim_core.user_models.earlier import Commit, Earlier, Stored, composing_with
 from quorumlab.sim_core.user_models.frozen import moved_program
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.model import EXTERNAL
-from quorumlab.sim_core.user_models.pool import host_of, take_host
+from quorumlab.sim_core.user_models.pool import loaded_model_of, take_loaded_model
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.versions.git import commit_named, why_unreadable
 
@@ -96,7 +96,7 @@ def subjects_of(
         UserError: a parameter is missing, or the version cannot be run any more.
     """
     runs = [_runs_of(plan, point) for point in points]
-    hosts, subjects = dict[Hashable, Host](), list[Subject]()
+    loaded_models, subjects = dict[Hashable, LoadedModel](), list[Subject]()
     try:
         with planning_cache(workspace):
             for own in runs:
@@ -104,14 +104,16 @@ def subjects_of(
         for own in runs:
             settings = _settings(own[0])
             job = settings.hydra.job.model_dump_json()
-            if (key := (settings.frozen, settings.python, settings.program, job)) not in hosts:
-                hosts[key] = take_host(settings)
-            hosts[key].process()
-            subjects.append(Subject(hosts[key], own, version_name))
+            if (
+                key := (settings.frozen, settings.python, settings.program, job)
+            ) not in loaded_models:
+                loaded_models[key] = take_loaded_model(settings)
+            loaded_models[key].process()
+            subjects.append(Subject(loaded_models[key], own, version_name))
         yield subjects
     finally:
-        for host in hosts.values():
-            host.close()
+        for loaded in loaded_models.values():
+            loaded.close()
 
 
 def _settings(spec: RunSpec) -> ExternalSettings:
@@ -139,7 +141,7 @@ def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
             experiments = list(ledger.experiments())
     if found := next((each for each in experiments if each.name == name), None):
         return stored_reference(found, plan, workspace)
-    project = host_of(_settings(plan.runs[0].spec)).checkout.project
+    project = loaded_model_of(_settings(plan.runs[0].spec)).checkout.project
     if commit := commit_named(project, name):
         title = f"commit {commit[:8]}" if commit.startswith(name) else f"{name} ({commit[:8]})"
         return Reference(title, Commit(commit))

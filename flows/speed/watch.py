@@ -183,7 +183,7 @@ def _expect_no_harm(subject: Subject) -> None:
             ) from error
         names = sorted(subject.written_outside)  # the model may have caught the error
     else:
-        names = shared_paths(subject.host.checkout.version)
+        names = shared_paths(subject.loaded.checkout.version)
     if names:
         raise _NotTimed(f"runs may write {listed(names)}, outside their copy of the project")
 

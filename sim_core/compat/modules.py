@@ -220,6 +220,7 @@ MOVED = {
     f"quorumlab.{_EXTERNAL}.edits.editable": ["sim_core.user_models.edits.document"],
     # Moved after 0.5.0.
     "quorumlab.sim_core.models": [],
+    f"quorumlab.{_EXTERNAL}.host": ["sim_core.user_models.loaded_model"],
     "quorumlab.flows.deployed": ["flows.deployed.common"],
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
@@ -251,6 +252,7 @@ RENAMED_IN = {
     },
     "quorumlab.tasks.start_over": {"Kept": "RenamedExperiment", "make_way": "rename_if_outdated"},
     f"quorumlab.{_EXTERNAL}.edits.editable": {"Editable": "Document"},
+    f"quorumlab.{_EXTERNAL}.host": {"Host": "LoadedModel"},
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": {
         "TwoOutcomes": "TwoGroups",
         "two_outcomes": "two_groups",

@@ -21,7 +21,7 @@ LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
 STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 
-class Trial(Frozen):
+class FirstLook(Frozen):
     """What a first look at the running model has shown."""
 
     answers: bool | None = None
@@ -91,7 +91,7 @@ class Binding(Frozen):
     doubts: Added[tuple[Doubt, ...]] = ()
     warnings: tuple[str, ...] = ()
     """The sentences of `doubts`, for readers of config.yaml. Earlier releases have stored only these."""
-    trial: Trial | None = None
+    trial: FirstLook | None = None
 
     @property
     def is_python(self) -> bool:

@@ -16,7 +16,7 @@ from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.user_models.edits.text import decoded
 from quorumlab.sim_core.user_models.frozen import executable_of
-from quorumlab.sim_core.user_models.pool import host_of, offers_for
+from quorumlab.sim_core.user_models.pool import loaded_model_of, offers_for
 from quorumlab.sim_core.user_models.settings import ExternalExperiment, ExternalSettings
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
@@ -112,15 +112,15 @@ def on_node(
         os.environ[SHIPPED] = str(folder)
     if is_installed or (settings.python and shutil.which(settings.python) is None):
         settings = settings.model_copy(update={"python": sys.executable})
-    host = host_of(settings)
-    host.follow_environment()  # the workers of a notebook's Ray outlast an experiment
-    version = host.checkout.version
-    if names := outdated(version, host.store.root_of(version)):
+    loaded = loaded_model_of(settings)
+    loaded.follow_environment()  # the workers of a notebook's Ray outlast an experiment
+    version = loaded.checkout.version
+    if names := outdated(version, loaded.store.root_of(version)):
         raise DataError(
             f"{listed(names)} in {version.root} is too large to send, and is missing or different "
             "there (if it is no input, add it to ignore=[...])"
         )
-    found = host.process().description["libraries"] | executable_of(settings)
+    found = loaded.process().description["libraries"] | executable_of(settings)
     # The host has compared those that are there. A model may go on without one, in another way.
     needed = {n: v for n, v in version.libraries.items() if n in version.modules or n in found}
     if changes := library_differences(needed, {n: found[n] for n in needed.keys() & found}):

@@ -14,8 +14,8 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.system.machine.forked import can_fork
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.earlier import EARLIER
-from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.intervention import locations_of, noted_locations
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.calling.loading import (
     is_script,
@@ -95,13 +95,13 @@ def _freeze(
     hold(draft, contents)
     if (earlier := EARLIER.get()) is not None:
         draft = earlier.version(source, draft)
-    host = Host(source, draft, store)
+    loaded = LoadedModel(source, draft, store)
     is_forked = parts_of(source.program) is not None and source.isolation in (None, "fork")
-    host.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
-    libraries = described(host)["libraries"] | executable_of(source)
+    loaded.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
+    libraries = described(loaded)["libraries"] | executable_of(source)
     version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)
     hold(version, {})
-    adopt(host, version)
+    adopt(loaded, version)
     return version
 
 

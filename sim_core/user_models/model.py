@@ -49,7 +49,7 @@ from quorumlab.sim_core.user_models.intervention import SECTION, completed_secti
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.checkpoints.snapshots import FIRST_SECONDS
 from quorumlab.sim_core.user_models.parameters import given_parameters, missing
-from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.project_versions import ExternalVersions
 from quorumlab.sim_core.user_models.provenance import ExternalProvenance
 from quorumlab.sim_core.user_models.rehearsal import (
@@ -149,8 +149,8 @@ class External(
         is_for_workers = values.get("executor", {}).get("kind") in ("auto", "processes")
         version = todays_version(given, name, is_for_workers=is_for_workers)
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
-        found = with_dictionaries(_detected(given, values), host_of(given), values)
-        expect_stepped(found, host_of(given))
+        found = with_dictionaries(_detected(given, values), loaded_model_of(given), values)
+        expect_stepped(found, loaded_model_of(given))
         return values | {
             **_findings(found, values),
             "code": version.code,
@@ -238,20 +238,20 @@ class External(
         current_planning_cache().once(
             f"unchanged {settings.frozen}", lambda: expect_unchanged(settings)
         )
-        host = host_of(settings)
-        described(host)
-        settings = with_binding(settings, host)
+        loaded = loaded_model_of(settings)
+        described(loaded)
+        settings = with_binding(settings, loaded)
         binding = binding_of(settings)
-        signature = host.signature(settings)
-        if names := missing(host.call(settings), binding, signature):
+        signature = loaded.signature(settings)
+        if names := missing(loaded.call(settings), binding, signature):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             text = f"{name_of(settings.program)} needs values: {assignments}"
             if set(names) & set(signature.get("of_step", ())):
-                text += f"\n{host.description['step_advice']}"
+                text += f"\n{loaded.description['step_advice']}"
             raise ConfigurationError(text)
-        edited_files(settings, Replicate(0, 0), host)
-        expect_stepped(settings, host)
-        expect_fitting(settings, host)
+        edited_files(settings, Replicate(0, 0), loaded)
+        expect_stepped(settings, loaded)
+        expect_fitting(settings, loaded)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
@@ -317,7 +317,7 @@ def _settings_in(values: dict[str, Any]) -> ExternalSettings:
 
 def _detected(given: ExternalSettings, values: dict[str, Any]) -> ExternalSettings:
     has_steps = values["simulation"]["steps"] is not None
-    return detected(given, host_of(given), has_steps=has_steps, experiment=values)
+    return detected(given, loaded_model_of(given), has_steps=has_steps, experiment=values)
 
 
 def _findings(found: ExternalSettings, values: dict[str, Any]) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from quorumlab.sim_core.runs.records.stored import table_file
 from quorumlab.sim_core.system.folders.temporary import remove
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
 from quorumlab.sim_core.user_models.model_process.startup._quorumlab_use import (
     IMPORTS_FROM,
@@ -85,19 +85,25 @@ class RunFolder:
     """The files that one run reads and writes. It writes nothing to the user's folder."""
 
     def __init__(
-        self, host: Host, parameters: Any, saved: Saved, declared: Sequence[str], *, is_dry: bool
+        self,
+        loaded: LoadedModel,
+        parameters: Any,
+        saved: Saved,
+        declared: Sequence[str],
+        *,
+        is_dry: bool,
     ) -> None:
         """Look at the named inputs, before the run starts or resumes. `declared` are its `inputs`."""
         self._declared = set(map(os.path.expanduser, declared))
-        self._host, self._checkout, self._is_dry = host, host.checkout, is_dry
+        self._loaded, self._checkout, self._is_dry = loaded, loaded.checkout, is_dry
         self._began_ns = time.time_ns()
-        self._inputs = RunInputs(host.checkout, parameters, host.expected)
+        self._inputs = RunInputs(loaded.checkout, parameters, loaded.expected)
         self.manifest = dict(saved.inputs)
         self.beginnings = {name: Content(*found) for name, found in saved.beginnings.items()}
         """What the run has found in the files that it appends to."""
         self.delivered = dict(saved.appended)
         """Up to which size each of them is the output of a horizon that the run has reached."""
-        self._usage = usage_of(host.checkout)
+        self._usage = usage_of(loaded.checkout)
         self._earlier = Use.of(saved.used) if saved.step else NOTHING
         self.used: Record = {}
         """What the run has used of its version."""
@@ -133,10 +139,10 @@ class RunFolder:
         opened = opened.with_targets(checkout)
         self._note_use(opened)
         changes = checkout.changes()
-        self._host.is_clean = checkout.was_untouched
+        self._loaded.is_clean = checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):
             if not self._is_dry:
-                self._inputs.record_covered(opened, self._host.written)
+                self._inputs.record_covered(opened, self._loaded.written)
             return Collected()
         if held := self._held_open(changes, is_lasting=is_lasting):
             opened = replace(opened, written={**opened.written, **dict.fromkeys(held, "a")})
@@ -154,9 +160,11 @@ class RunFolder:
         collected.warnings += collisions(checkout, opened, self._began_ns)
         collected.warnings += own_tracking(Path(output.name) for output in found)
         if not self._is_dry:
-            self._inputs.record_files(opened, self._host.written)
+            self._inputs.record_files(opened, self._loaded.written)
         if found:
-            collected.outputs = Outputs(checkout.version.id, name_of(self._host.program), (*found,))
+            collected.outputs = Outputs(
+                checkout.version.id, name_of(self._loaded.program), (*found,)
+            )
             self._take_contents(found, collected)
         return collected
 
@@ -226,7 +234,7 @@ class RunFolder:
         """Return the changed files that the model keeps open to append to, as it would a log."""
         if not (changes and is_lasting):
             return set()
-        return self._host.answering.appending() & set(map(str, changes))
+        return self._loaded.answering.appending() & set(map(str, changes))
 
     def _take_contents(self, found: Mapping[Output, Path], collected: Collected) -> None:
         """Read the small outputs. Move the others aside, so that they outlast a reset of the copy."""

@@ -7,7 +7,7 @@ from collections.abc import Hashable, Iterable
 from contextlib import suppress
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, QuorumlabError
-from quorumlab.sim_core.user_models.host import SPARES, Host, key_of
+from quorumlab.sim_core.user_models.loaded_model import SPARES, LoadedModel, key_of
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -17,42 +17,42 @@ from quorumlab.sim_core.user_models.shared_libraries import (
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version
 
-MAX_HOSTS = 4
-_hosts: dict[Hashable, Host] = {}
+MAX_LOADED_MODELS = 4
+_loaded_models: dict[Hashable, LoadedModel] = {}
 
 
-def adopt(host: Host, version: Version) -> None:
+def adopt(loaded: LoadedModel, version: Version) -> None:
     """Let a host serve a version with the files of its copy, in place of any earlier host."""
-    host.checkout.version = version
-    if (earlier := _hosts.pop(host.key, None)) is not None:
+    loaded.checkout.version = version
+    if (earlier := _loaded_models.pop(loaded.key, None)) is not None:
         earlier.close()
-    _hosts[host.key] = host
-    if len(_hosts) > MAX_HOSTS:
-        _hosts.pop(next(iter(_hosts))).close()
+    _loaded_models[loaded.key] = loaded
+    if len(_loaded_models) > MAX_LOADED_MODELS:
+        _loaded_models.pop(next(iter(_loaded_models))).close()
 
 
-def host_of(settings: ExternalSettings) -> Host:
+def loaded_model_of(settings: ExternalSettings) -> LoadedModel:
     """Return the host of a model's version.
 
     Raises:
         WorkspaceError: the stored version is incomplete.
     """
-    host = _hosts.get(key_of(settings))
-    if host is None or host.checkout.version.id != settings.frozen:
+    loaded = _loaded_models.get(key_of(settings))
+    if loaded is None or loaded.checkout.version.id != settings.frozen:
         store = VersionStore(settings.workspace)
         version = store.version(settings.frozen)
-        adopt(host := Host(settings, version, store), version)
-    return host
+        adopt(loaded := LoadedModel(settings, version, store), version)
+    return loaded
 
 
 def offers_for(points: Iterable[ExternalSettings]) -> tuple[Offer, ...]:
     """Return an offer for each version of some points whose libraries this process has had imported."""
     wanted = {(key_of(point), point.frozen) for point in points}
     offers = []
-    for host in list(_hosts.values()):
-        model = host.key, host.checkout.version.id
-        if host.libraries is not None and model in wanted:
-            offers.append(Offer(model, host.libraries, host.library_process))
+    for loaded in list(_loaded_models.values()):
+        model = loaded.key, loaded.checkout.version.id
+        if loaded.libraries is not None and model in wanted:
+            offers.append(Offer(model, loaded.libraries, loaded.library_process))
     return tuple(offers)
 
 
@@ -63,7 +63,7 @@ def expect_next_version(settings: ExternalSettings) -> None:
         if location.endswith(".py") and (key := key_of(settings)) not in SPARES:
             close_spares()
             store = VersionStore(settings.workspace)
-            SPARES[key] = Host(settings, store.version(settings.frozen), store).as_spare()
+            SPARES[key] = LoadedModel(settings, store.version(settings.frozen), store).as_spare()
 
 
 def close_spares() -> None:
@@ -72,29 +72,29 @@ def close_spares() -> None:
         SPARES.popitem()[1].close()
 
 
-def take_host(settings: ExternalSettings) -> Host:
+def take_loaded_model(settings: ExternalSettings) -> LoadedModel:
     """Return a host that no other version of the model will replace. The caller closes it.
 
     Raises:
         WorkspaceError: the stored version is incomplete.
     """
-    return _hosts.pop(host_of(settings).key)
+    return _loaded_models.pop(loaded_model_of(settings).key)
 
 
-def described(host: Host) -> Description:
+def described(loaded: LoadedModel) -> Description:
     """Return a model's parameters, capabilities and libraries.
 
     Raises:
         ConfigurationError: the model cannot be loaded.
     """
     try:
-        return host.process().description
+        return loaded.process().description
     except ModelFailed as error:
-        advice = f"\nThe model runs in {host.python or sys.executable}. Use --python to choose another interpreter"
+        advice = f"\nThe model runs in {loaded.python or sys.executable}. Use --python to choose another interpreter"
         is_missing = "ModuleNotFoundError" in str(error)
         raise ConfigurationError(
-            f"{host.program}: {error}",
+            f"{loaded.program}: {error}",
             code="model-not-loaded",
-            subjects=(host.program,),
+            subjects=(loaded.program,),
             advice=advice * is_missing,
         ) from error

@@ -16,7 +16,7 @@ from quorumlab.sim_core.model_interface.simulation import (
 )
 from quorumlab.sim_core.text.doubts import from_stored
 from quorumlab.sim_core.user_models.binding_words import binding_lines
-from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.run import ExternalRun
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -29,7 +29,7 @@ def rehearse(
     settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
 ) -> list[Note]:
     """Execute runs with two seeds, and repeat one of them in a fresh interpreter."""
-    description = described(host_of(settings))
+    description = described(loaded_model_of(settings))
 
     def run(seed: int, *, is_checked: bool) -> Progress:
         options = ExecutionOptions(is_checked=is_checked)
@@ -65,7 +65,7 @@ def notes_without_rehearsal(
 
 def _model_notes(settings: ExternalSettings) -> list[Note]:
     binding = binding_of(settings)
-    signature = host_of(settings).signature(settings)
+    signature = loaded_model_of(settings).signature(settings)
     parameters = [
         f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]

@@ -7,8 +7,8 @@ from functools import lru_cache
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.user_models.binding import Binding
-from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.intervention import STEP, values_of
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
@@ -58,30 +58,34 @@ def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tupl
     return seeds
 
 
-def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -> dict[str, bytes]:
+def edited_files(
+    settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
+) -> dict[str, bytes]:
     """Return the contents of the files that hold a run's parameters.
 
     Raises:
         ConfigurationError: a key is unknown, or a value cannot be written.
     """
-    files = host.edited_files(settings, binding_of(settings).kind)
+    files = loaded.edited_files(settings, binding_of(settings).kind)
     if not files.originals:
         return {}
     seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
-    of_files = host.signature(settings).get("of_files", ())
+    of_files = loaded.signature(settings).get("of_files", ())
     arguments = [path for path in seeds if path.partition(".")[0] not in of_files]
-    return files.contents(host.call(settings).parameters, settings.parameters, seeds, arguments)
+    return files.contents(loaded.call(settings).parameters, settings.parameters, seeds, arguments)
 
 
-def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Host) -> Request:
-    """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
+def prepared_request(
+    settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
+) -> Request:
+    """Return the request for a run, with the `edits` that `LoadedModel.ask` puts into the copy first."""
     binding, seeds = binding_of(settings), seeds_of(settings, replicate)
-    of_files = host.signature(settings).get("of_files", ())
+    of_files = loaded.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
         "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},
         "parameters": {
-            k: v for k, v in host.call(settings).parameters.items() if k not in of_files
+            k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },
         "classes": settings.classes,
         "seed": model_seed(settings, replicate),
@@ -98,15 +102,15 @@ def prepared_request(settings: ExternalSettings, replicate: Replicate, host: Hos
         "checkpoint_every": None,
         "resume": None,
         "has_edits": False,
-        "known": None if binding.kind == "script" else host.description.get("known"),
+        "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
     if (step := settings.intervention.get(STEP)) is not None:
         function, values = settings.intervention.get(APPLY), values_of(settings.intervention)
         request["intervention"] = {"step": step, "apply": function, "values": values}
-    if edits := edited_files(settings, replicate, host):
+    if edits := edited_files(settings, replicate, loaded):
         request |= {"edits": edits, "has_edits": True}
     if binding.kind == "script":
-        files = host.edited_files(settings, binding.kind)
+        files = loaded.edited_files(settings, binding.kind)
         request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
         request["constants"] = [*settings.parameters, *seeds]
     return request

@@ -16,7 +16,7 @@ from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
 from quorumlab.sim_core.system.folders.workspace import write_whole
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -85,7 +85,7 @@ def resume_from(response: Response) -> Values:
 
 
 @contextmanager
-def unpacked(saved: Saved, host: Host) -> Iterator[Values]:
+def unpacked(saved: Saved, loaded: LoadedModel) -> Iterator[Values]:
     """Yield a request's `resume`. The model must read a large state before the block ends.
 
     Raises:
@@ -96,7 +96,7 @@ def unpacked(saved: Saved, host: Host) -> Iterator[Values]:
     if saved.parts is None:
         yield resume
         return
-    path = host.checkout.own_folder / "resumed"
+    path = loaded.checkout.own_folder / "resumed"
     try:
         expand(saved.parts, path)
         yield resume | {"file": str(path)}
@@ -104,31 +104,31 @@ def unpacked(saved: Saved, host: Host) -> Iterator[Values]:
         path.unlink(missing_ok=True)
 
 
-def has_same_inputs(saved: Saved, host: Host) -> bool:
+def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
     """Return whether a run finds the files that its steps up to a checkpoint have used."""
-    checkout = host.checkout
+    checkout = loaded.checkout
     if saved.used and not usage_of(checkout).contents.agrees_with(saved.used):
         return False
     return all(fingerprint(absolute(n, checkout.start)) == was for n, was in saved.inputs.items())
 
 
 def prove(
-    host: Host, settings: ExternalSettings, request: Request, poll: Callable[[], None]
+    loaded: LoadedModel, settings: ExternalSettings, request: Request, poll: Callable[[], None]
 ) -> None:
     """Resume a version's first checkpoint in a fresh process. Set `host.cannot_resume` if that fails."""
-    version = host.checkout.version
-    proof = host.store.folder / "resumable" / version.code
-    if host.is_proved or proof.exists():
+    version = loaded.checkout.version
+    proof = loaded.store.folder / "resumable" / version.code
+    if loaded.is_proved or proof.exists():
         return
-    host.is_proved = True
+    loaded.is_proved = True
     try:
-        with closing(Host(settings, version, host.store)) as fresh:
-            fresh.forks = host.forks
+        with closing(LoadedModel(settings, version, loaded.store)) as fresh:
+            fresh.forks = loaded.forks
             for response in fresh.ask(request, poll):
                 if "resumed" in response:
                     break
     except ModelFailed as error:
-        host.cannot_resume = str(error).partition("\n")[0]
+        loaded.cannot_resume = str(error).partition("\n")[0]
     else:
-        if host.store.folder.is_dir():
+        if loaded.store.folder.is_dir():
             write_whole(proof, "")

@@ -25,12 +25,12 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Prog
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.detection.detect import with_binding
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.misread import VERSION
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
-from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.user_models.resuming import (
     Saved,
@@ -84,7 +84,7 @@ class ExternalRun(SeparateProcess):
         options: ExecutionOptions,
         *,
         is_dry: bool = False,
-        host: Host | None = None,
+        loaded: LoadedModel | None = None,
     ) -> None:
         """Find or start the model's process. A dry run takes no checkpoints and records nothing.
 
@@ -93,25 +93,25 @@ class ExternalRun(SeparateProcess):
         Raises:
             ModelFailed: the model cannot be loaded.
         """
-        self._host = host or host_of(settings)
-        self._host.process()
-        settings = with_binding(settings, self._host)
+        self._loaded = loaded or loaded_model_of(settings)
+        self._loaded.process()
+        settings = with_binding(settings, self._loaded)
         self._settings, self._replicate, self._options = settings, replicate, options
         self._binding = binding_of(settings)
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._first = self._reported = self._saved.step
         """The first step of the next progress, and the step after the last one."""
-        self._warm_up = SharedWarmUp(settings, self._host)
+        self._warm_up = SharedWarmUp(settings, self._loaded)
         is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
-        if is_refused or not has_same_inputs(self._saved, self._host):
+        if is_refused or not has_same_inputs(self._saved, self._loaded):
             self._saved, self._first = Saved(), 0
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
-        self._call = self._host.call(settings)
-        naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
+        self._call = self._loaded.call(settings)
+        naming = [settings.parameters, settings.hydra.job.named_files(self._loaded.checkout.start)]
         self._folder = RunFolder(
-            self._host, naming, self._saved, settings.inputs, is_dry=is_dry or options.is_trial
+            self._loaded, naming, self._saved, settings.inputs, is_dry=is_dry or options.is_trial
         )
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings
@@ -136,7 +136,9 @@ class ExternalRun(SeparateProcess):
         if not (is_checked and self._settings.check_seed):
             return None
         is_follower = saved.is_borrowed and not earlier
-        return Check(self._settings, self._replicate, self._host, earlier, is_follower=is_follower)
+        return Check(
+            self._settings, self._replicate, self._loaded, earlier, is_follower=is_follower
+        )
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
@@ -210,13 +212,13 @@ class ExternalRun(SeparateProcess):
 
     def look(self) -> Look:
         """Say where the run stands. Until its request, the process has the output of another."""
-        return self._host.answering.look() if self._has_asked else Look(self._step, str)
+        return self._loaded.answering.look() if self._has_asked else Look(self._step, str)
 
     def evidence(self) -> Evidence:
         """Return what the run has printed and written before it failed."""
         if not self._has_asked:
             return Evidence(self._step)
-        printed = (process := self._host.answering).printed(MAX_PRINTED_BYTES)
+        printed = (process := self._loaded.answering).printed(MAX_PRINTED_BYTES)
         try:
             files = self._folder.after_failure()
         except OSError as error:
@@ -239,18 +241,18 @@ class ExternalRun(SeparateProcess):
         try:
             yield from self._from(self._saved)
         except ModelFailed:
-            has_crashed = self._has_asked and self._host.answering.has_crashed
-            if not (has_crashed and self._host.forks.give_up()):
+            has_crashed = self._has_asked and self._loaded.answering.has_crashed
+            if not (has_crashed and self._loaded.forks.give_up()):
                 raise
             yield from self._from(Saved())
 
     def _from(self, saved: Saved) -> Generator[Response]:
         """Yield the responses after the checkpoint. If that does not hold, start over."""
-        saves = self._saves and self._host.cannot_resume is None
+        saves = self._saves and self._loaded.cannot_resume is None
         if saved.step and self._settings.checkpoints is not False:
             is_program = self._binding.kind == "program"
             try:
-                with unpacked(saved, self._host) as resume:
+                with unpacked(saved, self._loaded) as resume:
                     responses = self._ask(self._request(resume, saves=saves))
                     first = next(responses)  # a class has repeated the recorded steps by then
             except (ModelFailed, CheckpointMismatch) as error:
@@ -275,13 +277,13 @@ class ExternalRun(SeparateProcess):
         saved = Saved(
             response["step"], response["checkpoint"], self._results, verdict=self._verdict
         )
-        is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
+        is_cheap = self._loaded.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
         is_due = is_cheap or not self._options.times_checkpoints
         if is_due and self._binding.kind != "program":
             request = self._request(resume_from(response)) | {"steps": saved.step}
-            prove(self._host, self._settings, request, lambda: self._after_step(self._step))
+            prove(self._loaded, self._settings, request, lambda: self._after_step(self._step))
         parts = take_parts(response)
-        if self._host.cannot_resume is not None:
+        if self._loaded.cannot_resume is not None:
             return None
         opened = Opened(**response.get("opened", {}))
         self._folder.at_checkpoint(opened, self._warm_up.files_after(saved.step))
@@ -305,7 +307,7 @@ class ExternalRun(SeparateProcess):
             text = "Some runs started over, as their checkpoint failed: {subjects}."
             self._warnings.append(Doubt("started-over", text, (self._why_started_over,)))
         opened = Opened(**done["opened"])
-        unread = [] if self._saved.step else self._host.checkout.unread_edits(opened.read)
+        unread = [] if self._saved.step else self._loaded.checkout.unread_edits(opened.read)
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
@@ -322,11 +324,11 @@ class ExternalRun(SeparateProcess):
         outputs = collected.outputs.entries if collected.outputs else ()
         if appended := [output.name for output in outputs if output.kind == "appended"]:
             details["appended"] = appended
-        if printed := self._host.answering.printed(MAX_PRINTED_BYTES):
+        if printed := self._loaded.answering.printed(MAX_PRINTED_BYTES):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
         if records := done.pop("records", None):
-            aside = self._host.checkout.own_folder
+            aside = self._loaded.checkout.own_folder
             details["tables"] = collected.add_records(records, self._replicate.number, aside)
         if records or self._settings.collect.file:
             details["readers"] = VERSION
@@ -339,9 +341,9 @@ class ExternalRun(SeparateProcess):
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if unread:
             warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
-        if self._host.cannot_resume is not None:
-            warnings.append(replace(CANNOT_RESUME, subjects=(self._host.cannot_resume,)))
-            self._warm_up.has_failed(self._host.cannot_resume)
+        if self._loaded.cannot_resume is not None:
+            warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))
+            self._warm_up.has_failed(self._loaded.cannot_resume)
         warnings += self._warm_up.warnings(done["warnings"])
         if "changed" in done:
             details["changed"] = done["changed"]
@@ -366,7 +368,7 @@ class ExternalRun(SeparateProcess):
         options = self._options
         by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
         every = by_default if options.times_checkpoints else options.checkpoint_every
-        return prepared_request(self._settings, self._replicate, self._host) | {
+        return prepared_request(self._settings, self._replicate, self._loaded) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "resume": resume,
@@ -376,14 +378,14 @@ class ExternalRun(SeparateProcess):
 
     def _ask(self, request: Request) -> Generator[Response]:
         """Send a request and yield the model's responses."""
-        self._host.process()
+        self._loaded.process()
 
         def poll() -> None:
             self._has_asked = True
-            self._after_step(self._host.answering.step)
+            self._after_step(self._loaded.answering.step)
 
         try:
-            with closing(self._host.ask(request, poll, self._options.memory_mb)) as responses:
+            with closing(self._loaded.ask(request, poll, self._options.memory_mb)) as responses:
                 for response in responses:
                     yield response
                     if "gate" in response:
@@ -393,9 +395,9 @@ class ExternalRun(SeparateProcess):
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
             change = {f"intervention.{k}": v for k, v in self._settings.intervention.items()}
             values = {**shown, **change, "seed": self._seed}
-            problem = self._host.explained(error)
+            problem = self._loaded.explained(error)
             given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
-            lines = ["", given, *self._ways_out(problem, self._host.last_isolation)]
+            lines = ["", given, *self._ways_out(problem, self._loaded.last_isolation)]
             raise ModelFailed(problem, advice="\n  ".join(lines)) from error
 
     def _ways_out(self, error: str, isolation: str) -> Iterator[str]:

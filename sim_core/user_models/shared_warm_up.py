@@ -10,8 +10,8 @@ from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
-from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.intervention import STEP
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.checkpoints.obstacles import (
@@ -40,8 +40,8 @@ CANNOT_RESUME = Doubt(NOT_SHARED, f"{OWN_WARM_UP} the saved one cannot be used: 
 class SharedWarmUp:
     """The warm-up of one run. The host remembers what cannot be shared, so that later runs do not try."""
 
-    def __init__(self, settings: ExternalSettings, host: Host) -> None:
-        self._host, self._appends = host, list[Doubt]()
+    def __init__(self, settings: ExternalSettings, loaded: LoadedModel) -> None:
+        self._loaded, self._appends = loaded, list[Doubt]()
         step, self._function = settings.intervention.get(STEP), settings.intervention.get(APPLY)
         is_reached = isinstance(step, int) and 0 < step <= settings.simulation.steps
         self.end = step if isinstance(step, int) and is_reached else None
@@ -51,12 +51,12 @@ class SharedWarmUp:
     @property
     def obstacle(self) -> Doubt | None:
         """Why this warm-up is not shared, if an earlier run has found that out."""
-        return self._host.unshared_warm_ups.get(self._key)
+        return self._loaded.unshared_warm_ups.get(self._key)
 
     def give_up(self, reason: Doubt) -> None:
         """Let no later run of this host save this warm-up, or start from it."""
         if self._key:
-            self._host.unshared_warm_ups.setdefault(self._key, reason)
+            self._loaded.unshared_warm_ups.setdefault(self._key, reason)
 
     def has_failed(self, why: str) -> None:
         """Give up, because a model did not resume from the checkpoint."""
@@ -67,7 +67,7 @@ class SharedWarmUp:
         parts = parts_of(self._function) if isinstance(self._function, str) else None
         if parts is None or self.end is None or step > self.end:
             return []
-        version = self._host.checkout.version
+        version = self._loaded.checkout.version
         return [os.path.relpath(version.start / parts[0], version.root)]
 
     def may_branch(self, opened: Opened, step: int) -> bool:
@@ -91,7 +91,7 @@ class SharedWarmUp:
         is_of_the_model = (
             is_own_file(text) and not is_system(path) and CACHES.isdisjoint(path.parts)
         )
-        return is_of_the_model and path.exists() and not self._host.checkout.is_private(path)
+        return is_of_the_model and path.exists() and not self._loaded.checkout.is_private(path)
 
     def warnings(self, of_the_model: Iterable[Any]) -> list[Doubt]:
         """Return what a run must say about its warm-up, after learning from the warnings of its process."""

@@ -38,7 +38,7 @@ MIN_RATE_SECONDS = 0.05
 """Shorter intervals are too coarse for a rate of processor time."""
 OUTSIDE_WORKERS = set[psutil.Process]()
 """Processes that work only for this one, and count as its children: those of a shared Ray."""
-Sample = Mapping[str, float]
+Resources = Mapping[str, float]
 """One measurement: `time` in milliseconds since 1970, `seconds` since the first sample, resources."""
 
 
@@ -133,7 +133,7 @@ def _traffic() -> dict[str, float]:
 def resource_samples(
     interval_seconds: float,
     *,
-    keep: Callable[[Sample], None],
+    keep: Callable[[Resources], None],
     more: Callable[[], Mapping[str, float]] = dict,
 ) -> Iterator[None]:
     """Take samples in a thread during the block, and once more at its end.

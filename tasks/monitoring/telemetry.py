@@ -28,7 +28,7 @@ from quorumlab.tasks.monitoring.sampling import (
     RUNS,
     STEPS,
     TIME,
-    Sample,
+    Resources,
     append_entry,
     resource_samples,
 )
@@ -61,7 +61,7 @@ class Telemetry:
         self.steps = self.node_steps = 0
         self.runs: Counter[str] = Counter(planned=0, finished=0, failed=0)
         self._queue_counts: Callable[[], QueueCounts] = QueueCounts
-        self.samples: deque[Sample] = deque(maxlen=CHECK_SAMPLES)
+        self.samples: deque[Resources] = deque(maxlen=CHECK_SAMPLES)
         self.issues: list[dict[str, Any]] = []
         """Reported issues with their times."""
         self._monitoring, self._limits, self._clock = monitoring, alerts, clock
@@ -126,7 +126,7 @@ class Telemetry:
         """Record how many runs the experiment has."""
         self.runs["planned"] = n_runs
 
-    def _keep(self, sample: Sample) -> None:
+    def _keep(self, sample: Resources) -> None:
         """Write a sample into the history, and check for issues when it is time."""
         self.samples.append(sample)
         append_entry(self._folder, sample)

@@ -37,7 +37,8 @@ from quorumlab.flows.speed.benchmarks.reports import (
     trend,
     write_report,
 )
-from quorumlab.flows.speed.benchmarks.samples import Sample, measure_here, run_program, seconds_of
+from quorumlab.flows.speed.benchmarks.samples import Reading as Sample  # its name until 0.5.0
+from quorumlab.flows.speed.benchmarks.samples import measure_here, run_program, seconds_of
 from quorumlab.sim_core.analysis.speed_change import Verdict
 from quorumlab.sim_core.config import TrackingConfig
 

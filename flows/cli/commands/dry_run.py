@@ -15,7 +15,7 @@ from quorumlab.flows.speed.estimates.notes import notes_on
 from quorumlab.flows.speed.estimates.sampling import try_points
 from quorumlab.flows.speed.estimates.storage import measure_storage
 from quorumlab.flows.speed.estimates.totals import Totals, estimate
-from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
@@ -104,7 +104,9 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
         yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
 
 
-def _model_lines(config: ExperimentConfig, plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
+def _model_lines(
+    config: ExperimentConfig, plan: Plan, trials: Mapping[int, TriedRun]
+) -> list[Note]:
     """Return what the model says about the first point, and what it adds for a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     configs = plan.examples
@@ -115,7 +117,7 @@ def _model_lines(config: ExperimentConfig, plan: Plan, trials: Mapping[int, Tria
     return list(dict.fromkeys(lines))
 
 
-def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Note]:
+def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
     point = max(trials, key=lambda point: trials[point].seconds)
     longest, shortest = trials[point], min(trial.seconds for trial in trials.values())
     text = _duration(longest.seconds)

@@ -24,7 +24,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import yaml_text
 from quorumlab.sim_core.text.messages import expect_known
-from quorumlab.sim_core.user_models.binding import Trial
+from quorumlab.sim_core.user_models.binding import FirstLook
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.request import binding_of
@@ -241,7 +241,7 @@ def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:
 def _binding(settings: ExternalSettings) -> dict[str, Any]:
     """Return the binding in words, and as the keys that fix its guesses."""
     binding = binding_of(settings)
-    trial = binding.trial or Trial()
+    trial = binding.trial or FirstLook()
     keys: dict[str, Any] = {}
     if trial.answers is not None and binding.kind != "script":
         keys["run_as"] = binding.kind

@@ -22,8 +22,8 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.frozen import moved_program, todays_version
-from quorumlab.sim_core.user_models.host import Host
-from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.process import DEFAULTS
 from quorumlab.sim_core.user_models.request import prepared_request
 from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
@@ -66,20 +66,20 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     then = store.version(stored.frozen)
     with chdir(store.start_of(then)), planning_cache(workspace.folder):
         settings = _with_todays_files(stored, workspace.folder)
-        host = host_of(settings)
-    request = prepared_request(settings, replicate, host)
-    found = Found([], mesa_seed=likely_mesa_seed(settings, replicate, host))
-    spelled = spelling(request, lambda each: host.ask(each, lambda: None))
-    script = written(_WithoutResults(settings, host, request, spelled, found, spec.steps))
-    changes = listed(file_differences(then, host.checkout.version))
+        loaded = loaded_model_of(settings)
+    request = prepared_request(settings, replicate, loaded)
+    found = Found([], mesa_seed=likely_mesa_seed(settings, replicate, loaded))
+    spelled = spelling(request, lambda each: loaded.ask(each, lambda: None))
+    script = written(_WithoutResults(settings, loaded, request, spelled, found, spec.steps))
+    changes = listed(file_differences(then, loaded.checkout.version))
     about = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
     console.print(for_terminal(f"{about} with today's files" + f": {changes}" * bool(changes)))
     say_what_is_shared(settings, "the debugger", console)
-    console.print(f"paths below {host.checkout.top} are in that copy", style="dim", markup=False)
-    host.end_process()  # its import may hold a lock
-    host.checkout.reset()
-    host.checkout.edit(request.get("edits", {}))
-    if (code := _execute(script, host, environment)) == 0:
+    console.print(f"paths below {loaded.checkout.top} are in that copy", style="dim", markup=False)
+    loaded.end_process()  # its import may hold a lock
+    loaded.checkout.reset()
+    loaded.checkout.edit(request.get("edits", {}))
+    if (code := _execute(script, loaded, environment)) == 0:
         console.print("the model has ended without an error. To stop in it, add breakpoint()")
     elif code < 0:
         console.print(f"the model's process ended: {signal.Signals(-code).name}")
@@ -97,11 +97,11 @@ def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSet
     return settings.model_copy(update={"frozen": todays_version(settings).id})
 
 
-def _execute(script: str, host: Host, environment: dict[str, str]) -> int:
-    file, cwd = host.checkout.own_folder / "run.py", host.checkout.cwd
+def _execute(script: str, loaded: LoadedModel, environment: dict[str, str]) -> int:
+    file, cwd = loaded.checkout.own_folder / "run.py", loaded.checkout.cwd
     file.write_text(script, "utf-8")
     debugger = shutil.copy(DEBUGGER, file.parent)  # its neighbours would hide modules of Python
-    command = [host.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
+    command = [loaded.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
     before = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
     try:
         return subprocess.call(command, cwd=cwd, env=environment | {"PWD": str(cwd)})  # noqa: S603

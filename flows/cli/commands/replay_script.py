@@ -19,8 +19,8 @@ from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.detection.detect import with_binding
-from quorumlab.sim_core.user_models.host import Host
-from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.script.main_function import Found
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, script_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
@@ -58,21 +58,21 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
     settings = settings.model_copy(update={"workspace": ledger.workspace})
     if may_have_twin_streams(experiment.config):
         settings = settings.model_copy(update={"seeding": "shared"})
-    host = host_of(settings)
-    described(host)
-    settings = with_binding(settings, host)
+    loaded = loaded_model_of(settings)
+    described(loaded)
+    settings = with_binding(settings, loaded)
     names = [own_name(name) for name in example.summary or ()]
     if has_no_binding(experiment.config) or not row.has_result:
-        found = Found(names, "any", likely_mesa_seed(settings, replicate, host))
+        found = Found(names, "any", likely_mesa_seed(settings, replicate, loaded))
     else:
         found = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
-    _say_what_has_changed(host, row, console)
+    _say_what_has_changed(loaded, row, console)
     return script_of(
         settings,
         replicate,
-        host,
+        loaded,
         found,
-        lambda request: host.ask(request, lambda: None),
+        lambda request: loaded.ask(request, lambda: None),
         steps=spec.steps,
         is_for_user=True,
     )
@@ -88,8 +88,8 @@ def _is_same(path: Path, file: File) -> bool:
     return fingerprint(path) == file.meaning
 
 
-def _say_what_has_changed(host: Host, row: RunRow, console: Console) -> None:
-    version, root = host.checkout.version, host.checkout.project
+def _say_what_has_changed(loaded: LoadedModel, row: RunRow, console: Console) -> None:
+    version, root = loaded.checkout.version, loaded.checkout.project
     use = Use.of(row.details.get("used", {}))
     used = version.files.keys() if use is None else Contents(version).files_of(use)
     changed = [
@@ -97,7 +97,7 @@ def _say_what_has_changed(host: Host, row: RunRow, console: Console) -> None:
         for name, file in version.files.items()
         if name in used and not _is_same(root / name, file)
     ]
-    record = DeliveryRecord(host.store.workspace)
+    record = DeliveryRecord(loaded.store.workspace)
     if changed := [name for name in changed if not is_delivered(record, root / name)]:
         console.print(
             f"warning: {listed(changed)} changed since run {row.run_key[:12]}, so the script may give "

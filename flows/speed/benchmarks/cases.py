@@ -15,7 +15,7 @@ from quorumlab.flows.speed.benchmarks.parts import (
     simulate_replicates,
     use_ledger,
 )
-from quorumlab.flows.speed.benchmarks.samples import Sample, measure_here, run_module, run_program
+from quorumlab.flows.speed.benchmarks.samples import Reading, measure_here, run_module, run_program
 from quorumlab.flows.speed.benchmarks.shapes import Shape, scaled, shapes
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
@@ -28,20 +28,20 @@ DRAWN = "uncertainty.factors={parameters.arrivals: {distribution: lognormal, mea
 PRIORS = "calibrate.factors={parameters.speed: {low: 1, high: 2}, parameters.arrivals: {low: 0.5, high: 1}}"
 
 
-def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) -> Sample:
+def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) -> Reading:
     """Measure `quorumlab run` with replicates of the built-in model."""
     size = f"{{nodes: {nodes}, flows_per_node: 20, steps: {steps}}}"
     return run_program(f"experiment.replicates={runs}", f"simulation={size}", *overrides)
 
 
-def run_shape(shape: Shape, *overrides: str) -> Sample:
+def run_shape(shape: Shape, *overrides: str) -> Reading:
     """Measure `quorumlab run` with a shape, in a project that has only its model."""
     file = Path(workloads.__file__)
     model = ("--model", f"{file.name}:{shape.model}")
     return run_program("-m", *model, *shape.overrides(), *overrides, files=[file])
 
 
-def run_calibration(runs: int, *overrides: str) -> Sample:
+def run_calibration(runs: int, *overrides: str) -> Reading:
     """Measure a calibration of a queue to its mean wait, without a noise model."""
     file = Path(workloads.__file__)
     with TemporaryFolder() as folder:
@@ -92,11 +92,11 @@ class Programs:
             reference = replace(reference, name=" ".join([reference.name, *size]))
         return replace(case, name=name, reference=reference)
 
-    def _smallest_network(self, *settings: str) -> Callable[[], Sample]:
+    def _smallest_network(self, *settings: str) -> Callable[[], Reading]:
         runs = scaled(2, self.scale)
         return partial(run_network, runs, *settings, *self.overrides, nodes=10, steps=10)
 
-    def _tiny_shape(self, *settings: str) -> Callable[[], Sample]:
+    def _tiny_shape(self, *settings: str) -> Callable[[], Reading]:
         return partial(run_shape, shapes()["tiny"], *settings, *self.overrides)
 
     def _sweep(self, name: str, runs: int, *settings: str) -> Case:
@@ -116,7 +116,7 @@ class Programs:
         reference = Case("usual_stack", "s", by_hand, warm_up=by_hand)
         return Case("start", "s", self._sweep_of("start"), reference, self._tiny_shape())
 
-    def _sweep_of(self, shape: str) -> Callable[[], Sample]:
+    def _sweep_of(self, shape: str) -> Callable[[], Reading]:
         sweep = everyday.arguments(shape, self.scale)
         return partial(run_program, *sweep, *self.overrides, files=[everyday.MODELS])
 
@@ -127,18 +127,18 @@ class Programs:
         sample = partial(run_shape, shapes(self.scale)[shape], *settings, *self.overrides)
         return Case(name, "s", sample, reference, self._tiny_shape(*settings))
 
-    def _driver_replicates(self) -> Sample:
+    def _driver_replicates(self) -> Reading:
         few, many = (shapes(self.scale * share)["replicates"] for share in (0.25, 1.25))
         return per_further_run({s.n_runs: run_shape(s, *self.overrides) for s in (few, many)})
 
-    def _driver_network(self) -> Sample:
+    def _driver_network(self) -> Reading:
         sizes = (scaled(runs, self.scale) for runs in (700, 2_700))
         return per_further_run({runs: run_network(runs, *self.overrides) for runs in sizes})
 
     def _draws(self, name: str, unit: str) -> Case:
         """Compare replicates that each draw an input with plain ones, at two points."""
 
-        def measure(*settings: str) -> Sample:
+        def measure(*settings: str) -> Reading:
             found = run_shape(
                 shapes(self.scale)["replicates"], NO_ISOLATION, *settings, *self.overrides
             )
@@ -163,7 +163,7 @@ class Programs:
         ]
 
     def _memory(self) -> Case:
-        def peak(scale: float) -> Sample:
+        def peak(scale: float) -> Reading:
             found = run_shape(shapes(scale)["series"], *self.overrides)
             return found._replace(value=found.peak_rss_mb)
 
@@ -173,13 +173,13 @@ class Programs:
         return Case("memory_series_tenfold", "MB", sample, reference, self._tiny_shape())
 
 
-def per_further_run(samples: dict[int, Sample]) -> Sample:
+def per_further_run(samples: dict[int, Reading]) -> Reading:
     """Return the driver's milliseconds for each further run, given samples by their number of runs.
 
     Raises:
         UserError: the samples have one size.
 
-    >>> per_further_run({100: Sample(9, 300, 5.0), 1100: Sample(20, 310, 7.0)}).value
+    >>> per_further_run({100: Reading(9, 300, 5.0), 1100: Reading(20, 310, 7.0)}).value
     2.0
     """
     few, many = min(samples), max(samples)

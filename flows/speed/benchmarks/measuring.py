@@ -16,14 +16,14 @@ from rich.console import Console
 from rich.markup import escape
 from rich.progress import track
 
-from quorumlab.flows.speed.benchmarks.samples import Sample
+from quorumlab.flows.speed.benchmarks.samples import Reading
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.tasks.monitoring.environment import describe_environment
 
 FIGURES = {"std": "sd", "50%": "median", "95%": "p95", "99%": "p99", "count": "n"}
 """Maps pandas' names of statistics to those in a report."""
 PROGRAM_FIGURES = ("driver_seconds", "disk_mb")
-"""Fields of `Sample` whose medians are in the results of whole programs."""
+"""Fields of `Reading` whose medians are in the results of whole programs."""
 
 
 @dataclass(frozen=True)
@@ -32,7 +32,7 @@ class Case:
 
     name: str
     unit: str
-    sample: Callable[[], Sample | tuple[float, float]]
+    sample: Callable[[], Reading | tuple[float, float]]
     reference: Case | None = None
     """Measured alternately with this case. Their ratio is comparable between machines."""
     warm_up: Callable[[], object] | None = None
@@ -63,7 +63,7 @@ def _measure_case(case: Case, repeat: int, console: Console) -> list[dict[str, A
     samples = []
     for _ in track(range(repeat), title, console=console, disable=not console.is_terminal):
         try:
-            samples.append([Sample(*each.sample()) for each in turns])
+            samples.append([Reading(*each.sample()) for each in turns])
         except QuorumlabError as error:
             console.print(str(error), markup=False)
     if not samples:
@@ -80,7 +80,7 @@ def _measure_case(case: Case, repeat: int, console: Console) -> list[dict[str, A
     return rows
 
 
-def statistics(samples: Sequence[Sample]) -> dict[str, Any]:
+def statistics(samples: Sequence[Reading]) -> dict[str, Any]:
     """Return the figures that a report has for the samples of one case."""
     table = pd.DataFrame(samples)
     described = table["value"].describe([0.5, 0.95, 0.99]).rename(FIGURES)

@@ -28,7 +28,7 @@ WATCH_SECONDS = 0.05
 """Time between two looks at a process. A shorter peak of memory may be missed."""
 
 
-class Sample(NamedTuple):
+class Reading(NamedTuple):
     """A measured value, and what the measurement used."""
 
     value: float
@@ -81,14 +81,14 @@ def seconds_of(work: Callable[..., Any], *arguments: Any) -> float:
     return time.perf_counter() - began
 
 
-def measure_here(work: Callable[..., float], *arguments: Any) -> Sample:
+def measure_here(work: Callable[..., float], *arguments: Any) -> Reading:
     """Call a measuring function in this process, and add its peak memory."""
     with watching(psutil.Process()) as usage:
         value = work(*arguments)
-    return Sample(value, usage.peak_rss_mb)
+    return Reading(value, usage.peak_rss_mb)
 
 
-def measure_program(command: Sequence[str], folder: Path) -> Sample:
+def measure_program(command: Sequence[str], folder: Path) -> Reading:
     """Run a program in a folder. The value is its duration in seconds.
 
     Raises:
@@ -111,10 +111,10 @@ def measure_program(command: Sequence[str], folder: Path) -> Sample:
             shown = shortened(" ".join(command[1:]), 300)
             raise QuorumlabError(f"{shown} failed:\n{log.read()[-2_000:]}")
     n_bytes = sum(file.stat().st_size for file in folder.rglob("*") if file.is_file())
-    return Sample(seconds, usage.peak_rss_mb, usage.processor_seconds, n_bytes / 1e6)
+    return Reading(seconds, usage.peak_rss_mb, usage.processor_seconds, n_bytes / 1e6)
 
 
-def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Sample:
+def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Reading:
     """Measure `python -m` in a new folder that holds copies of `files`.
 
     Raises:
@@ -126,7 +126,7 @@ def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Samp
         return measure_program([sys.executable, "-m", module, *arguments], folder)
 
 
-def run_program(*arguments: str, files: Sequence[Path] = ()) -> Sample:
+def run_program(*arguments: str, files: Sequence[Path] = ()) -> Reading:
     """Measure `quorumlab run` with a new workspace.
 
     Raises:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 
-from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.model_interface.capabilities import Rehearsing
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_registry import load_model
@@ -22,7 +22,7 @@ class _TimeIsOver(Exception):
     """Ends a rehearsal."""
 
 
-def notes_on(trial: Trial, settings: ModelSettings) -> list[Note]:
+def notes_on(trial: TriedRun, settings: ModelSettings) -> list[Note]:
     """Return the notes of a point's rehearsal, or as many as there are without one.
 
     Raises:
@@ -32,7 +32,7 @@ def notes_on(trial: Trial, settings: ModelSettings) -> list[Note]:
     return [*_rehearsed(Rehearsing.of(model), trial, settings), *model.notes_on(settings)]
 
 
-def _rehearsed(model: Rehearsing, trial: Trial, settings: ModelSettings) -> Sequence[Note]:
+def _rehearsed(model: Rehearsing, trial: TriedRun, settings: ModelSettings) -> Sequence[Note]:
     seconds = trial.seconds
     if model.rehearses_every_step:
         settings, seconds = trial.spec.config, seconds * trial.share

@@ -9,7 +9,7 @@ from statistics import mean, median
 
 import numpy as np
 
-from quorumlab.flows.speed.estimates.trial import Trial, time_together, try_run, warm_up
+from quorumlab.flows.speed.estimates.trial import TriedRun, time_together, try_run, warm_up
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec
 
@@ -26,13 +26,13 @@ BATCHED_POINTS, BATCH_RUNS, BATCH_SECONDS = 4, 25, 0.5
 
 def try_points(
     runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
-) -> dict[int, Trial]:
+) -> dict[int, TriedRun]:
     """Return trials of some points, given the runs of all. `announce` gets the label of each.
 
     Raises:
         QuorumlabError: a run fails.
     """
-    trials: dict[int, Trial] = {}
+    trials: dict[int, TriedRun] = {}
     durations = [0.0]
     for point in _in_order_of_trial(list(runs))[:MAX_POINTS]:
         if sum(durations) - max(durations) > SAMPLED_SECONDS or sum(durations) > MAX_SECONDS:
@@ -58,8 +58,8 @@ def _in_order_of_trial(points: list[int]) -> list[int]:
 
 
 def _in_batches(
-    alone: Mapping[int, Trial], runs: Mapping[int, Sequence[RunSpec]]
-) -> dict[int, Trial]:
+    alone: Mapping[int, TriedRun], runs: Mapping[int, Sequence[RunSpec]]
+) -> dict[int, TriedRun]:
     """Return the trials of runs that are faster in a batch. A few are timed, and the rest gain as much."""
     batches = {
         point: _batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)
@@ -77,7 +77,7 @@ def _in_batches(
     }
 
 
-def _batch(specs: Sequence[RunSpec], alone: Trial) -> Sequence[RunSpec]:
+def _batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec]:
     """Return the replicates that advance together, or as many as are over soon one after the other."""
     n_together = Sizing.of(specs[0].model).together(specs[0].config)
     if n_together > 1 and alone.seconds / specs[0].steps < BATCH_SECONDS / BATCH_RUNS:

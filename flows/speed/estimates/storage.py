@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.retention import size_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -31,7 +31,7 @@ class Stored(NamedTuple):
     """Its checkpoints, and the files that it writes."""
 
 
-def measure_storage(trials: Mapping[int, Trial]) -> dict[int, Stored]:
+def measure_storage(trials: Mapping[int, TriedRun]) -> dict[int, Stored]:
     """Return what a run of each point stores. Trials without segments are left out."""
     complete = {point: trial for point, trial in trials.items() if trial.segments}
     with ExitStack() as stack:
@@ -44,7 +44,7 @@ def measure_storage(trials: Mapping[int, Trial]) -> dict[int, Stored]:
         }
 
 
-def _measure(ledger: Ledger, trial: Trial, enough_bytes: float) -> Stored:
+def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
     before, checkpoints_before = _ledger_bytes(ledger), _checkpoint_bytes(ledger)
     n_copies, grown = 0, 0
     while grown < enough_bytes:
@@ -59,7 +59,7 @@ def _measure(ledger: Ledger, trial: Trial, enough_bytes: float) -> Stored:
     return Stored(grown / n_copies / trial.share, checkpoints + trial.part_bytes + files)
 
 
-def _store(ledger: Ledger, trial: Trial, n_copies: int) -> None:
+def _store(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
     """Register, claim and commit copies of a trial's run under new keys."""
     specs = [replace(trial.spec, run_key=secrets.token_hex(32)) for _ in range(n_copies)]
     name, now = secrets.token_hex(8), time.time()

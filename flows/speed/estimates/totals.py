@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from quorumlab.flows.speed.benchmarks.samples import seconds_of
 from quorumlab.flows.speed.estimates.storage import Stored
-from quorumlab.flows.speed.estimates.trial import Trial
+from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.methods.base import POINT_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
@@ -75,7 +75,7 @@ def estimate(
     config: ExperimentConfig,
     plan: Plan,
     missing: PlannedRuns,
-    trials: Mapping[int, Trial],
+    trials: Mapping[int, TriedRun],
     stored: Mapping[int, Stored],
     own_mb: float,
 ) -> Totals:
@@ -156,7 +156,7 @@ def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
     return [max(1, each.runs_at_once(*machine)) for each in points]
 
 
-def _model_mb(trials: Mapping[int, Trial], own_mb: float) -> float:
+def _model_mb(trials: Mapping[int, TriedRun], own_mb: float) -> float:
     """Return what the model adds to a worker. A model with its own process has a fork of it for each run."""
     separate_mb = max((trial.model_mb for trial in trials.values()), default=0.0)
     return 2 * separate_mb or max(0.0, own_mb - WORKER.memory_mb)

@@ -31,7 +31,7 @@ STORED_SHARE = 0.25
 
 
 @dataclass(frozen=True)
-class Trial:
+class TriedRun:
     """A run that was tried. Figures are for its full horizon."""
 
     spec: RunSpec
@@ -115,7 +115,7 @@ def warm_up(spec: RunSpec) -> None:
         simulation.advance(1, lambda _: None)
 
 
-def try_run(spec: RunSpec, deadline: float) -> Trial:
+def try_run(spec: RunSpec, deadline: float) -> TriedRun:
     """Simulate a run, or its first steps. `deadline` is a time of `time.monotonic`.
 
     Raises:
@@ -126,7 +126,7 @@ def try_run(spec: RunSpec, deadline: float) -> Trial:
     except _TimeIsOver as over:
         seconds, n_steps = over.seconds, over.n_steps
     if n_steps == 0:
-        return Trial(spec, (), seconds)
+        return TriedRun(spec, (), seconds)
     short = _shortened(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
     warm_up(short)  # a model's process ends with a run that is stopped
     trial, share = _whole_run(short, _Observer(short)), short.steps / spec.steps
@@ -147,7 +147,7 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
     return observer.seconds() / len(specs)
 
 
-def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
+def _whole_run(spec: RunSpec, observer: _Observer) -> TriedRun:
     segments, part_bytes = [], Counter[int]()
     for item in chain.from_iterable(map(in_parts, _simulate([spec], observer))):
         if isinstance(item, Segment):
@@ -157,7 +157,7 @@ def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
     kept = sum(list(part_bytes.values())[-KEPT_CHECKPOINTS:])
     seconds = observer.seconds()
     n_values = observer.n_values or spec.steps * len(spec.model.series)
-    return Trial(
+    return TriedRun(
         spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb, part_bytes=kept
     )
 

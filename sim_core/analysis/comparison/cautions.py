@@ -15,7 +15,7 @@ from quorumlab.sim_core.analysis.comparison.differences import (
     difference_of,
 )
 from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, probability
-from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, Sample, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.analysis.events import (
     RARE,
     Values,
@@ -53,7 +53,7 @@ class Evidence:
 
     labels: tuple[str, str]
     """Of the point and of the baseline."""
-    sample: Sample
+    sample: Observations
     found: Difference
     alpha: float
     margin: float | None = None

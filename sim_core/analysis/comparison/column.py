@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.early_ends import Courses, early_ends
-from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues, Sample, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, scale_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
@@ -128,7 +128,7 @@ class Column:
         found = (self.finite.get(label, np.empty(0)) for label in labels)
         return all(len(values) >= least and is_constant(values) for values in found)
 
-    def is_shifted(self, pairs: Sample) -> bool:
+    def is_shifted(self, pairs: Observations) -> bool:
         """Return whether the runs of two points vary, but always differ by the same amount.
 
         Small counts do so by chance. So the difference must far exceed their spread, or hold for

@@ -90,7 +90,7 @@ class EndedRuns:
 
 
 @dataclass(frozen=True)
-class Sample:
+class Observations:
     """Paired or independent values of a point and its baseline."""
 
     values: Values
@@ -124,7 +124,7 @@ def values_by_point(
     return EndedRuns(records, labels).values(metric)
 
 
-def sample(runs: RunValues, baseline: RunValues) -> Sample:
+def sample(runs: RunValues, baseline: RunValues) -> Observations:
     """Return the values to compare, paired if point and baseline share any replicate.
 
     Runs of one seed and replicate share their random numbers, and runs of another seed or
@@ -147,7 +147,7 @@ def sample(runs: RunValues, baseline: RunValues) -> Sample:
     return replace(pairs, stored_means=means)
 
 
-def _tells_more(every: Sample, pairs: Sample) -> bool:
+def _tells_more(every: Observations, pairs: Observations) -> bool:
     """Return whether all runs as two samples give a more precise difference than the pairs."""
     if len(pairs.values) < MIN_FOR_CORRELATION:
         return min(len(every.values), len(every.baseline)) > 1
@@ -172,7 +172,7 @@ def _common(runs: RunValues, baseline: RunValues) -> Pairs:
     return np.array(pairs, dtype=np.intp).reshape(-1, 2).T
 
 
-def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Sample:
+def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Observations:
     own, other, is_paired = runs.array, baseline.array, bool(common.size)
     if is_paired and not common.shape[1] == len(own) == len(other):
         own, other = own[common[0]], other[common[1]]
@@ -184,7 +184,7 @@ def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Sample:
     else:
         n_finished = len(runs) - runs.n_lost + len(baseline) - baseline.n_lost
         n_undefined = n_finished - has_own.sum() - has_other.sum()
-    return Sample(own[has_own], other[has_other], is_paired, int(n_undefined), own, other)
+    return Observations(own[has_own], other[has_other], is_paired, int(n_undefined), own, other)
 
 
 def as_values(outcomes: Iterable[float | None]) -> Values:

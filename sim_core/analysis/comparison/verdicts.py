@@ -30,7 +30,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     with_interval,
 )
-from quorumlab.sim_core.analysis.comparison.pairing import Sample
+from quorumlab.sim_core.analysis.comparison.pairing import Observations
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.intervals import with_margin, with_range
 from quorumlab.sim_core.analysis.uncertainty.ranges import Spread
@@ -126,7 +126,7 @@ class Comparison:
     meaning: Metric = field(default=Metric(), repr=False)
     cautions: Cautions = ()
     """What speaks against the verdict, or why there is none."""
-    sample: Sample | None = field(default=None, repr=False, compare=False)
+    sample: Observations | None = field(default=None, repr=False, compare=False)
     when: str = ""
     """Words for the step that the values are of."""
     words: str = ""

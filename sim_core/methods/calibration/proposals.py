@@ -71,7 +71,7 @@ class Proposal:
         return cls(Mixture(**parts) if parts else None)
 
 
-class Sample:
+class WeightedPoints:
     """The points of all rounds, with the weights that make them a sample of the prior."""
 
     def __init__(self, d: int) -> None:

@@ -12,7 +12,7 @@ from scipy.special import ndtr
 from quorumlab.sim_core.methods.calibration import approach, approximate
 from quorumlab.sim_core.methods.calibration.mixture import fit_mixture
 from quorumlab.sim_core.methods.calibration.noise import NoiseModel
-from quorumlab.sim_core.methods.calibration.proposals import Proposal, Sample
+from quorumlab.sim_core.methods.calibration.proposals import Proposal, WeightedPoints
 from quorumlab.sim_core.methods.calibration.tempering import tempered
 from quorumlab.sim_core.methods.calibration.weights import (
     Array,
@@ -85,7 +85,7 @@ class Sampler:
         """
         self.proposals = list(proposals) or [Proposal()]
         self.n_runs, self.sizes = n_runs, round_sizes(n_runs, batch)
-        self.sample = Sample(d)
+        self.sample = WeightedPoints(d)
         self._d, self._observed, self._noise = d, observed, noise
         self._seed, self._series, self._lists = seed, series, lists
         self._results: list[Array] = []

@@ -10,14 +10,14 @@ from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import (
     Binding,
+    FirstLook,
     Kind,
-    Trial,
     takes_steps,
     warning_fields,
 )
 from quorumlab.sim_core.user_models.binding_words import own_way_advice
 from quorumlab.sim_core.user_models.detection.seeds import SeedGuess
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.parameters import recorded
@@ -36,7 +36,11 @@ DICTIONARIES = "dictionaries"
 
 
 def detected(
-    settings: ExternalSettings, host: Host, *, has_steps: bool, experiment: Mapping[str, Any]
+    settings: ExternalSettings,
+    loaded: LoadedModel,
+    *,
+    has_steps: bool,
+    experiment: Mapping[str, Any],
 ) -> ExternalSettings:
     """Return settings with their binding, seeding, steps and the model's default parameters.
 
@@ -46,9 +50,9 @@ def detected(
     Raises:
         ConfigurationError: the model cannot be loaded, or the settings do not fit it.
     """
-    description = described(host)
-    kind, method, trial = _way_of(settings, host, experiment)
-    signature = host.signature_as(settings, kind, method)
+    description = described(loaded)
+    kind, method, trial = _way_of(settings, loaded, experiment)
+    signature = loaded.signature_as(settings, kind, method)
     seeds = SeedGuess(settings, signature, description.get("seed_words", []))
     parameters = recorded(settings, signature, kind, [*filter(None, [seeds.first]), *seeds.further])
     steps = _steps(settings, parameters, kind, method, has_steps=has_steps)
@@ -84,13 +88,13 @@ def detected(
             "collect.patterns reads what a model prints in one call. For a model with steps, set collect.file too"
         )
     if kind == "steps":
-        return settings.model_copy(update={"binding": _of_steps(settings, host, experiment)})
+        return settings.model_copy(update={"binding": _of_steps(settings, loaded, experiment)})
     _expect_no_step_settings(settings)
     return settings
 
 
 def with_dictionaries(
-    settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> ExternalSettings:
     """Return settings with which a stepped model that reports nothing has its dictionaries read.
 
@@ -102,41 +106,41 @@ def with_dictionaries(
         stored_corrections,  # workers need no database
     )
 
-    binding, description = settings.binding, host.description
+    binding, description = settings.binding, loaded.description
     assert binding is not None
     if binding.kind != "steps" or description["has_metrics"] or settings.collect.attributes:
         return settings
     if binding.trial is None and description["has_collector"]:
         return settings
-    trial = binding.trial or trial_of(settings, host, binding, experiment)
+    trial = binding.trial or trial_of(settings, loaded, binding, experiment)
     changes: dict[str, Any] = {"trial": trial, "source": binding.source or trial.source}
     if trial.has_dictionaries:
-        name, version = experiment.get("experiment", {}).get("name"), host.checkout.version
+        name, version = experiment.get("experiment", {}).get("name"), loaded.checkout.version
         stored = stored_corrections(version, name_of(settings.program), name) if name else None
         if stored is None or DICTIONARIES in stored:
             changes["corrections"] = (*binding.corrections, DICTIONARIES)
     return settings.model_copy(update={"binding": binding.model_copy(update=changes)})
 
 
-def with_binding(settings: ExternalSettings, host: Host) -> ExternalSettings:
+def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSettings:
     """Return settings that have a binding, also if a release before 0.3.0 has stored them."""
     if settings.binding is not None:
         return settings
-    if id(settings) not in host.bound:
+    if id(settings) not in loaded.bound:
         is_program = (
-            described(host)["form"] in ("command", "script") and "{" not in settings.program
+            described(loaded)["form"] in ("command", "script") and "{" not in settings.program
         )
         stored = settings.model_copy(update={"run_as": "program"} if is_program else {})
-        binding = detected(stored, host, has_steps=True, experiment={}).binding
-        host.bound[id(settings)] = settings, settings.model_copy(update={"binding": binding})
-    return host.bound[id(settings)][1]
+        binding = detected(stored, loaded, has_steps=True, experiment={}).binding
+        loaded.bound[id(settings)] = settings, settings.model_copy(update={"binding": binding})
+    return loaded.bound[id(settings)][1]
 
 
 def _way_of(
-    settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]
-) -> tuple[Kind, str, Trial | None]:
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+) -> tuple[Kind, str, FirstLook | None]:
     """Return the kind of a model, the method that runs it, and the trial if that has decided."""
-    description = host.description
+    description = loaded.description
     form, has_braces = description["form"], "{" in settings.program
     if form == "command" or description.get("may_be_started"):
         if settings.run_as is not None or has_braces:
@@ -145,7 +149,7 @@ def _way_of(
             return "program", "", None
         if settings.parameter_file or settings.templates:
             return form, "", None
-        trial = trial_of(settings, host, Binding(kind="program"), experiment)
+        trial = trial_of(settings, loaded, Binding(kind="program"), experiment)
         return form if trial.answers is False else "program", "", trial
     if settings.run_as is not None:
         raise ConfigurationError(
@@ -163,9 +167,11 @@ def _way_of(
     return ("steps", "", None) if method == "step" else ("method", method, None)
 
 
-def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]) -> Binding:
+def _of_steps(
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+) -> Binding:
     """Return the binding of a class that is stepped: what ends its runs, and when it is read."""
-    binding, description = settings.binding, host.description
+    binding, description = settings.binding, loaded.description
     assert binding is not None
     _expect_callable_step(settings, description)
     may_collect = "mesa" in description["libraries"] and not description["has_metrics"]
@@ -175,8 +181,8 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
     )
     trial = None
     if guesses_reading or (guesses_stop and "running" in description["words"]):
-        trial = trial_of(settings, host, binding, experiment)
-    seen = trial or Trial()
+        trial = trial_of(settings, loaded, binding, experiment)
+    seen = trial or FirstLook()
     by_default = "not running" if description["is_mesa"] else None
     stop_when = {"boolean": "not running", "other": "never", None: by_default}[seen.running]
     first = [name for name, timing in seen.collects.items() if timing == "first"]
@@ -188,7 +194,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
         "read_again": guesses_reading and is_doubtful,
         "collects_first": guesses_reading and "mixed" in seen.collects.values(),
         "source": seen.source == "recorder",
-        "arrays": _may_name_arrays(settings, host),
+        "arrays": _may_name_arrays(settings, loaded),
     }
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name != "step"]
@@ -226,13 +232,13 @@ def _true_keys(conditions: Mapping[str, object]) -> tuple[str, ...]:
     return tuple(name for name, is_so in conditions.items() if is_so)
 
 
-def _may_name_arrays(settings: ExternalSettings, host: Host) -> bool:
+def _may_name_arrays(settings: ExternalSettings, loaded: LoadedModel) -> bool:
     """Return whether `collect.attributes` may name arrays of NumPy, which are then read as agents."""
     own = [name for name in settings.collect.attributes if "agents." not in name]
-    return bool(own) and "numpy" in host.checkout.version.modules
+    return bool(own) and "numpy" in loaded.checkout.version.modules
 
 
-def _can_end(stop_when: str | None, description: Description, trial: Trial) -> bool:
+def _can_end(stop_when: str | None, description: Description, trial: FirstLook) -> bool:
     if stop_when in (None, "not running"):  # `init` writes the latter for every Mesa model
         return bool(description["can_end"] or trial.can_end)
     return stop_when != "never"
@@ -246,7 +252,7 @@ def _expect_callable_step(settings: ExternalSettings, description: Description) 
         )
 
 
-def _about_reading(trial: Trial) -> list[Doubt]:
+def _about_reading(trial: FirstLook) -> list[Doubt]:
     advice = "For values at the end of each step, set collect.again=true, and otherwise collect.again=false."
     if trial.changed_later:
         reason = "but it changes {subjects} later in the step"

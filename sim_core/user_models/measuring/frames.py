@@ -36,7 +36,7 @@ class Frames:
     def __init__(self, subject: Subject, found: Mapping[str, Any]) -> None:
         """`found` is what the probe has answered."""
         self._checkout, self._stdlib, self._home = (
-            subject.host.checkout,
+            subject.loaded.checkout,
             f"{found['stdlib']}/",
             found["home"],
         )

@@ -15,8 +15,8 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Prog
 from quorumlab.sim_core.runs.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.isolation import time_limit
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.measuring.script import MeasuredMain
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
@@ -50,7 +50,7 @@ class _UnrecordedRun(ExternalRun):
         return super()._request(resume, saves=saves) | {"is_protected": self.is_protected}
 
     def _finish(self, done: Response) -> tuple[Details, Collected]:
-        checkout, paths = self._host.checkout, map(Path, done["opened"]["written"])
+        checkout, paths = self._loaded.checkout, map(Path, done["opened"]["written"])
         outside = (checkout.original(path) for path in paths if not checkout.is_private(path))
         self.written_outside = sorted(str(path) for path in outside if path.is_file())
         events = (event.partition(":") for event in done["opened"]["used"] or ())
@@ -63,7 +63,7 @@ class _UnrecordedRun(ExternalRun):
 class Subject:
     """Its runs are numbered from 0. Each is executed in an unchanged copy of its version."""
 
-    host: Host
+    loaded: LoadedModel
     runs: Sequence[RunSpec]
     """The runs of its point. If more are needed, they are taken again from the first."""
     version_name: str = ""
@@ -92,7 +92,7 @@ class Subject:
         settings = self.runs[0].config
         assert isinstance(settings, ExternalSettings)
         binding = binding_of(settings)
-        defaults = self.host.signature(settings).get("parameters", {})
+        defaults = self.loaded.signature(settings).get("parameters", {})
         given = {k: v for k, v in settings.parameters.items() if (k, v) not in defaults.items()}
         given |= {"steps": settings.simulation.steps} if binding.is_stepwise else {}
         words = (f"{key}={shortened(str(value), 60)}" for key, value in flatten(given).items())
@@ -145,7 +145,7 @@ class Subject:
             settings = settings.model_copy(update={"collect": collect})
         options, poll = ExecutionOptions(memory_mb=spec.memory_mb), self._limit(1)
         try:
-            run = _UnrecordedRun(settings, replicate, options, is_dry=True, host=self.host)
+            run = _UnrecordedRun(settings, replicate, options, is_dry=True, loaded=self.loaded)
             run.is_protected = is_protected
             (progress,) = run.advance(spec.steps, lambda _: poll())
         except (ModelFailed, RunTimeout) as error:
@@ -191,7 +191,7 @@ class Subject:
         }
         request = self.request(number) | {"task": "measure", "launcher": list(launcher)}
         if binding_of(self.settings).kind == "script":  # experiments import its libraries once
-            request["source"] = self.host.description["known"]["source"]
+            request["source"] = self.loaded.description["known"]["source"]
         (response,) = self._ask(request | {"order": usual | order})
         return dict(response["found"])
 
@@ -203,18 +203,18 @@ class Subject:
         """
         if (number := number % len(self.runs)) not in self._scripts:
             (settings, replicate), first = self._run(number), self.first_results
-            mesa_seed = likely_mesa_seed(settings, replicate, self.host)
+            mesa_seed = likely_mesa_seed(settings, replicate, self.loaded)
             names = [own_name(name) for name in first.results]
             found = Found(names, first.details.get("source"), mesa_seed)
             request, steps = self.request(number), settings.simulation.steps
             spelled = spelling(request, self._ask)
-            main = MeasuredMain(settings, self.host, request, spelled, found, steps)
+            main = MeasuredMain(settings, self.loaded, request, spelled, found, steps)
             self._scripts[number] = written(main)
         return self._scripts[number]
 
     def request(self, number: int) -> Request:
         """Return the request for a run to the model's process."""
-        return prepared_request(*self._run(number), self.host)
+        return prepared_request(*self._run(number), self.loaded)
 
     def _run(self, number: int) -> tuple[ExternalSettings, Replicate]:
         spec = self.runs[number % len(self.runs)].resolved()
@@ -223,9 +223,9 @@ class Subject:
 
     def _ask(self, request: Request) -> list[Response]:
         try:
-            return list(self.host.ask(request, self._limit(SLOWDOWN), self.runs[0].memory_mb))
+            return list(self.loaded.ask(request, self._limit(SLOWDOWN), self.runs[0].memory_mb))
         except (ModelFailed, RunTimeout) as error:
-            raise self._failure(self.host.checkout.as_original(str(error))) from error
+            raise self._failure(self.loaded.checkout.as_original(str(error))) from error
 
     def _limit(self, factor: float) -> Callable[[], None]:
         limit = self.runs[0].max_seconds

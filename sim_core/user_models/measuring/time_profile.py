@@ -67,7 +67,7 @@ def _sampled(subject: Subject, number: int, timing: Timing) -> list[tuple[Stack,
     """Return the samples of one process that were taken in the model; None if py-spy gives none."""
     if (program := py_spy()) is None:
         return None
-    seconds, file = min(timing.first), subject.host.checkout.own_folder / "samples.json"
+    seconds, file = min(timing.first), subject.loaded.checkout.own_folder / "samples.json"
     file.unlink(missing_ok=True)
     rate = round(min(MAX_RATE, max(MIN_RATE, 5 * WANTED_SAMPLES / seconds)))
     options = f"record --format speedscope --full-filenames --idle --rate {rate} --output".split()

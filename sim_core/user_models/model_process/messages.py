@@ -23,7 +23,7 @@ class Request(TypedDict, total=False):
     steps: int
     collect: Values
     intervention: Values  # its `step`, `apply` and `values`
-    isolation: str | None  # without one, `Host.ask` chooses
+    isolation: str | None  # without one, `LoadedModel.ask` chooses
     is_protected: bool  # stop before a change outside the private copy
     sent_at: float
     # Seeds

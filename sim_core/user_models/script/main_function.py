@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from quorumlab.sim_core.text.infinity import as_literal
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
 from quorumlab.sim_core.user_models.model_process.calling.seeds import PLAIN
 from quorumlab.sim_core.user_models.model_process.commands import command_of
@@ -47,7 +47,7 @@ class MainFunction:
     """Writes the lines for one run. `spelled` has the model's arguments as code."""
 
     settings: ExternalSettings
-    host: Host
+    loaded: LoadedModel
     request: Request
     spelled: Values
     found: Found
@@ -94,9 +94,9 @@ class MainFunction:
         spelled, seed, libraries = (
             self.spelled,
             self.request["seed"],
-            self.host.description["libraries"],
+            self.loaded.description["libraries"],
         )
-        names = ["random", *(["numpy.random"] if self.host.description["may_use_numpy"] else [])]
+        names = ["random", *(["numpy.random"] if self.loaded.description["may_use_numpy"] else [])]
         names += [name for name in ("torch", "numba", "ciw") if name in libraries]
         is_shared, is_passed = self.request["seeding"] == "shared", self.request["is_seed_passed"]
         derived = {name: seed if is_shared else derived_seed(seed, name) for name in names}
@@ -107,7 +107,7 @@ class MainFunction:
             first, *others = spelled["folders"]
             yield f"sys.path.insert(0, os.path.abspath({first!r}))"
             yield from (f"sys.path.append(os.path.abspath({folder!r}))" for folder in others)
-            if self.request["has_edits"] or not self.host.description["known"]["is_shared"]:
+            if self.request["has_edits"] or not self.loaded.description["known"]["is_shared"]:
                 yield from (*imports, *_seeding(seeds))
                 imports = []
             yield from spelled["imports"]
@@ -183,7 +183,7 @@ class MainFunction:
         places = ["model.reporters"] if binding.kind == "agentpy" else []
         places += [f"named_parts(result, {names!r})"] if names else []
         places += (
-            ["*agentpy_tables(result)"] if "agentpy" in self.host.description["libraries"] else []
+            ["*agentpy_tables(result)"] if "agentpy" in self.loaded.description["libraries"] else []
         )
         held = ["*held_by(result)", *["*held_by(model)"] * bool(binding.method)]
         places += held if source == "held" else []
@@ -230,7 +230,7 @@ class MainFunction:
 
     def _steps(self) -> Lines:
         binding, spelled = binding_of(self.settings), self.spelled
-        has_mesa = "mesa" in self.host.description["libraries"]
+        has_mesa = "mesa" in self.loaded.description["libraries"]
         if "simulator" in spelled:
             yield f"simulator = {spelled['simulator']}"
         yield f"model = {spelled['call']}"

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
@@ -35,7 +35,7 @@ Run it with the model's Python, in the folder where the experiment was started.
 def script_of(
     settings: ExternalSettings,
     replicate: Replicate,
-    host: Host,
+    loaded: LoadedModel,
     found: Found,
     ask: Callable[[Request], Iterable[Response]],
     *,
@@ -49,10 +49,10 @@ def script_of(
     Raises:
         ModelFailed: the model cannot be imported, or an argument cannot be written down.
     """
-    request = prepared_request(settings, replicate, host)
-    writer = MainFunction(settings, host, request, spelling(request, ask), found, steps)
+    request = prepared_request(settings, replicate, loaded)
+    writer = MainFunction(settings, loaded, request, spelling(request, ask), found, steps)
     variables = _variables(settings, is_inherited=not is_for_user)
-    return written(writer, [*variables, *_edits(settings, replicate, host)])
+    return written(writer, [*variables, *_edits(settings, replicate, loaded)])
 
 
 def spelling(request: Request, ask: Callable[[Request], Iterable[Response]]) -> Values:
@@ -73,9 +73,11 @@ def written(writer: MainFunction, first_lines: Sequence[str] = ()) -> str:
     return assembled(HEADING, constants, [*first_lines, *calls])
 
 
-def likely_mesa_seed(settings: ExternalSettings, replicate: Replicate, host: Host) -> int | None:
+def likely_mesa_seed(
+    settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
+) -> int | None:
     """Return the seed for a Mesa model without one, if the run has not recorded it."""
-    if "mesa" not in host.description["libraries"]:
+    if "mesa" not in loaded.description["libraries"]:
         return None
     seed = model_seed(settings, replicate)
     is_taken = binding_of(settings).seed_parameter and settings.seeding != "shared"
@@ -100,10 +102,13 @@ def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
     yield f"restart_with({fixed!r}, {', '.join(f'{k}={v!r}' for k, v in DEFAULTS.items())})"
 
 
-def _edits(settings: ExternalSettings, replicate: Replicate, host: Host) -> Lines:
+def _edits(settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel) -> Lines:
     """Yield the edits of a run's files, the last line first, so that line numbers stay true."""
-    files, version = host.edited_files(settings, binding_of(settings).kind), host.checkout.version
-    edited = edited_files(settings, replicate, host)
+    files, version = (
+        loaded.edited_files(settings, binding_of(settings).kind),
+        loaded.checkout.version,
+    )
+    edited = edited_files(settings, replicate, loaded)
     changed = {
         name: new
         for name, new in edited.items()

@@ -17,7 +17,7 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Binding
 from quorumlab.sim_core.user_models.binding_words import own_way_advice
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
@@ -57,7 +57,7 @@ class Check:
         self,
         settings: ExternalSettings,
         replicate: Replicate,
-        host: Host,
+        loaded: LoadedModel,
         earlier: list[Values],
         *,
         is_follower: bool = False,
@@ -67,7 +67,7 @@ class Check:
         If it `is_follower`, it starts from another run's warm-up, which the script simulates too.
         """
         self._is_follower, self._change_step = is_follower, settings.intervention.get("step")
-        self._settings, self._replicate, self._host = settings, replicate, host
+        self._settings, self._replicate, self._loaded = settings, replicate, loaded
         self._binding = binding_of(settings)
         self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
         self._began, self._is_whole = time.monotonic(), not earlier
@@ -124,15 +124,15 @@ class Check:
 
     def _repeat(self, done: Response, ask: Ask) -> list[Response]:
         """Return the steps and the results of the script."""
-        settings, host = self._settings, self._host
-        request = prepared_request(settings, self._replicate, host)
+        settings, loaded = self._settings, self._loaded
+        request = prepared_request(settings, self._replicate, loaded)
         request |= {"isolation": "fork", "edits": {}}  # the script makes its own
         if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
             (last,) = ask(request)  # its script would only start the same line, at twice the cost
             return [last | {"means": _means(last)}]
         steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
         found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
-        script = script_of(settings, self._replicate, host, found, ask, steps=steps)
+        script = script_of(settings, self._replicate, loaded, found, ask, steps=steps)
         with closing(ask(request | {"task": "script", "script": script})) as responses:
             return list(responses)
 
@@ -168,17 +168,17 @@ class Check:
 
     def _by_own_way(self, done: Response, ask: Ask, seconds: float) -> Doubt | None:
         """Return a warning, unless the class's own method gives the run's numbers."""
-        settings, host, method = self._settings, self._host, self._binding.own_way
+        settings, loaded, method = self._settings, self._loaded, self._binding.own_way
         steps, choice = settings.simulation.steps, own_way_advice(settings.program, str(method))
         is_declared = "steps" not in self._binding.guessed
-        signature = host.description["signatures"][str(method)]["of_method"]
+        signature = loaded.description["signatures"][str(method)]["of_method"]
         arguments = dict.fromkeys(_step_counts(signature, is_declared=is_declared), steps)
         call = f"{method}({', '.join(f'{name}={steps}' for name in arguments)})"
         way = {"method": method, "arguments": arguments, "seconds": seconds}
         way["stop_after"] = (
             steps if is_declared and self._binding.stop_when == "not running" else None
         )
-        request = prepared_request(settings, self._replicate, host)
+        request = prepared_request(settings, self._replicate, loaded)
         try:
             (response,) = ask(request | {"task": "own_way", "own_way": way})
         except (ModelFailed, RunTimeout) as error:

@@ -15,8 +15,8 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.user_models.binding import Binding, Trial
-from quorumlab.sim_core.user_models.host import Host
+from quorumlab.sim_core.user_models.binding import Binding, FirstLook
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
 from quorumlab.sim_core.user_models.model_process.messages import Response, Task
 from quorumlab.sim_core.user_models.parameters import missing
@@ -32,26 +32,26 @@ QUIET_SECONDS = 3.0
 def first_steps(
     task: Task,
     settings: ExternalSettings,
-    host: Host,
+    loaded: LoadedModel,
     poll: Callable[[], None],
     max_mb: float | None = None,
 ) -> Response:
     """Return what a few steps show. They change no file outside the private copy."""
-    request = prepared_request(settings, Replicate(1, 0), host)
-    (response,) = host.ask(request | {"task": task, "is_protected": True}, poll, max_mb)
+    request = prepared_request(settings, Replicate(1, 0), loaded)
+    (response,) = loaded.ask(request | {"task": task, "is_protected": True}, poll, max_mb)
     return response
 
 
 def trial_of(
-    settings: ExternalSettings, host: Host, draft: Binding, experiment: Mapping[str, Any]
-) -> Trial:
+    settings: ExternalSettings, loaded: LoadedModel, draft: Binding, experiment: Mapping[str, Any]
+) -> FirstLook:
     """Return the clear trial of a model's version, or else try these settings with a first binding."""
     from quorumlab.sim_core.user_models.reuse import stored_trials  # workers need no database
 
-    version, program = host.checkout.version, name_of(settings.program)
+    version, program = loaded.checkout.version, name_of(settings.program)
 
-    def earlier() -> dict[str, Trial]:
-        stored = map(Trial.model_validate, stored_trials(version, program))
+    def earlier() -> dict[str, FirstLook]:
+        stored = map(FirstLook.model_validate, stored_trials(version, program))
         current = (t for t in stored if not (t.is_outdated or t.has_missed_dictionaries))
         usable = (trial for trial in current if trial.is_clear)
         return {f"stored {n}": trial for n, trial in enumerate(usable)}
@@ -62,11 +62,11 @@ def trial_of(
     settings = settings.model_copy(
         update={"binding": draft, "parameters": _with_factors(settings.parameters, experiment)}
     )
-    if missing(host.call(settings), draft, host.signature(settings)):
-        return Trial(failure="it needs parameters")
+    if missing(loaded.call(settings), draft, loaded.signature(settings)):
+        return FirstLook(failure="it needs parameters")
     key = content_hash([settings.parameters, settings.classes])
     if key not in tried and len(tried) < MAX_TRIALS:
-        tried[key] = _try_out(settings, host, experiment)
+        tried[key] = _try_out(settings, loaded, experiment)
     return tried.get(key) or next(reversed(tried.values()))
 
 
@@ -89,7 +89,9 @@ def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> 
     return with_values(parameters, first)
 
 
-def _try_out(settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]) -> Trial:
+def _try_out(
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+) -> FirstLook:
     began, has_told, limits = time.monotonic(), False, experiment.get("limits") or {}
 
     def poll() -> None:
@@ -107,10 +109,10 @@ def _try_out(settings: ExternalSettings, host: Host, experiment: Mapping[str, An
         what = "starting the command once, to see whether it answers requests; run_as=command skips that"
     poll()
     try:
-        response = first_steps("trial", settings, host, poll, limits.get("memory_mb"))
+        response = first_steps("trial", settings, loaded, poll, limits.get("memory_mb"))
     except ModelFailed as error:  # if the runs fail too, they say so
-        return Trial(failure=host.explained(error).partition("\n")[0])
+        return FirstLook(failure=loaded.explained(error).partition("\n")[0])
     finally:
         if is_program:  # which may still be running
-            host.end_process()
-    return Trial.model_validate(response["trial"])
+            loaded.end_process()
+    return FirstLook.model_validate(response["trial"])

@@ -11,8 +11,8 @@ from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.user_models.host import Host
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
@@ -21,7 +21,7 @@ from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 LOG = logging.getLogger("quorumlab.experiment")
 
 
-def expect_stepped(settings: ExternalSettings, host: Host) -> None:
+def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
     """Check that quorumlab takes the steps of a model with an intervention, and reaches that step.
 
     Raises:
@@ -32,7 +32,7 @@ def expect_stepped(settings: ExternalSettings, host: Host) -> None:
         return
     if not (binding.is_stepwise and binding.is_python):
         advice = "Give it a parameter for the step and one for the change, or make it a class with step()"
-        if binding.method and "step" in host.description["signatures"]:
+        if binding.method and "step" in loaded.description["signatures"]:
             owner = name.removesuffix(f".{binding.method}")
             advice = f"To call its step() in place of {binding.method}(), use --model {owner}.step"
         raise ConfigurationError(
@@ -47,13 +47,13 @@ def expect_stepped(settings: ExternalSettings, host: Host) -> None:
         )
 
 
-def expect_fitting(settings: ExternalSettings, host: Host) -> None:
+def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
     """Make the model once for each set of names, and check that it has them or that its function takes them.
 
     Raises:
         ConfigurationError: with the nearest name.
     """
-    request = prepared_request(settings, Replicate(1, 0), host)
+    request = prepared_request(settings, Replicate(1, 0), loaded)
     if (change := request.get("intervention")) is None:
         return
     if change["step"] >= settings.simulation.steps:
@@ -71,15 +71,15 @@ def expect_fitting(settings: ExternalSettings, host: Host) -> None:
             print(f"quorumlab: {what}", file=sys.stderr)
 
     def objection() -> str | None:
-        words = host.description.get("words", [])
+        words = loaded.description.get("words", [])
         task = request | {"task": "intervention", "is_protected": True, "words": words}
         try:
-            (response,) = host.ask(task, poll)
+            (response,) = loaded.ask(task, poll)
         except ModelFailed as error:  # the runs check the names too, and say why they fail
             LOG.info("the intervention is not checked ahead: %s", error)
             return None
         found: str | None = response["found"]["objection"]
-        return found and host.checkout.as_original(found)
+        return found and loaded.checkout.as_original(found)
 
     key = content_hash([SECTION, settings.program, settings.frozen, change["apply"], names])
     has_work = names or change["apply"]

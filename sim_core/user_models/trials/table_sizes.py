@@ -13,7 +13,7 @@ from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.runs.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.user_models.model_process.reading.agent_tables import LAST_ONLY
 from quorumlab.sim_core.user_models.model_process.reading.kept_tables import MAX_BYTES
-from quorumlab.sim_core.user_models.pool import described, host_of
+from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.trials.first_steps import first_steps
@@ -34,10 +34,10 @@ class ExternalRecording(Recording):
         self, settings: ExternalSettings, poll: Callable[[], None]
     ) -> TableSizes | None:
         """Take the last collection of a few steps for a typical one."""
-        host, every = host_of(settings), settings.collect.every
-        described(host)
+        loaded, every = loaded_model_of(settings), settings.collect.every
+        described(loaded)
         try:
-            sample = first_steps("sample", settings, host, poll)
+            sample = first_steps("sample", settings, loaded, poll)
         except ModelFailed:  # if the runs fail too, they say so
             return None
         if not sample["records"]:

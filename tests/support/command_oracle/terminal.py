@@ -108,8 +108,8 @@ def _execute(arguments):
     try:
         return call(*arguments, columns=400)
     finally:
-        while pool._hosts:  # a model's process ends with its command
-            pool._hosts.popitem()[1].close()
+        while pool._loaded_models:  # a model's process ends with its command
+            pool._loaded_models.popitem()[1].close()
 
 
 def _at(point, nth, act):

@@ -7,7 +7,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
-from quorumlab.sim_core.user_models.pool import host_of
+from quorumlab.sim_core.user_models.pool import loaded_model_of
 
 
 def check_resumes(model, python, *overrides, every=5, steps=16):
@@ -20,7 +20,7 @@ def check_resumes(model, python, *overrides, every=5, steps=16):
     running = simulate(spec)
     first = next(running)
     assert first.next_step == every, first.details
-    host_of(spec.config).process().close()  # SIGKILL
+    loaded_model_of(spec.config).process().close()  # SIGKILL
     running.close()
     *_, last = simulate(spec, first.checkpoint)
     assert last.details == whole.details, last.details  # so no warning that it started over

@@ -66,7 +66,7 @@ def scattered_effects(layout: Layout, column: Column) -> tuple[list[FactorEffect
 
     known = [cell for cell, label in enumerate(layout.labels) if label in column.finite]
     cells = np.random.default_rng(0).permutation(known)[:MAX_POINTS]
-    sample = _Sample(layout, column, cells)
+    sample = _Means(layout, column, cells)
     if len(cells) < FEWEST_SCATTERED or is_constant(sample.means.values):
         is_zero = len(cells) >= FEWEST_SCATTERED
         blank = FactorEffect(column.metric, (), Shape.NONE if is_zero else Shape.UNCLEAR, 0.0, None)
@@ -124,7 +124,7 @@ def _polynomials(factor: Factor, codes: Codes) -> list[tuple[int, Values]]:
     return [(k if factor.is_number else 1, column) for k, column in enumerate(columns.T, 1)]
 
 
-class _Sample:
+class _Means:
     """The means of one metric at scattered points."""
 
     def __init__(self, layout: Layout, column: Column, cells: Codes) -> None:

@@ -89,7 +89,7 @@ def _is_called_by_the_model() -> bool:
 
 
 def try_out(driver: Driver, horizon: int) -> Values:
-    """Return what the engine's `Trial` holds."""
+    """Return what the engine's `FirstLook` holds."""
     running, driver.reads_dictionaries = _kind_of_running(driver.model), True
     orders = [_Order(each) for each in driver.find_collectors()]
     for order in orders:
@@ -174,7 +174,7 @@ class _Order:
 
     @property
     def timing(self) -> str:
-        """When the model collects, as `Trial.collects` of the engine says it."""
+        """When the model collects, as `FirstLook.collects` of the engine says it."""
         if self.changed_later:
             return "between"
         early = "mixed" if self._follows_a_change else "first"

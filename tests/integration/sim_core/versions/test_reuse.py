@@ -21,8 +21,8 @@ TWO = "experiment.replicates=2"
 
 def as_in_a_new_process():
     store._unsaved.clear()
-    while pool._hosts:
-        pool._hosts.popitem()[1].close()
+    while pool._loaded_models:
+        pool._loaded_models.popitem()[1].close()
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from quorumlab.tasks.monitoring import sampling
-from quorumlab.tasks.monitoring.sampling import OTHERS, ResourceUsage, Sample, resource_samples
+from quorumlab.tasks.monitoring.sampling import OTHERS, Resources, ResourceUsage, resource_samples
 
 USE_60_MB = "held = bytearray(60_000_000); print('ready', flush=True); input()"
 
@@ -45,7 +45,7 @@ def test_sample_that_fails_does_not_stop_the_work(monkeypatch: pytest.MonkeyPatc
     def refuse(path: str) -> None:
         raise PermissionError(path)
 
-    samples: list[Sample] = []
+    samples: list[Resources] = []
     with resource_samples(60, keep=samples.append):
         monkeypatch.setattr(sampling.psutil, "disk_usage", refuse)
     assert len(samples) == 1

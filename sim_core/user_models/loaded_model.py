@@ -44,7 +44,7 @@ SPARES: dict[Hashable, Spare] = {}
 """Processes that wait for the next host of their key."""
 
 
-class Host:
+class LoadedModel:
     """A model's process, and the copy of its version in which it works."""
 
     def __init__(self, settings: ExternalSettings, version: Version, store: VersionStore) -> None:
