@@ -72,7 +72,8 @@ def release_model() -> None:
 
 def wait_for_threads() -> bool:
     """Wait for the threads that Python would wait for. Return whether they have ended in time."""
-    if (threading := sys.modules.get("threading")) is None or threading.active_count() == 1:
+    threading = sys.modules.get("threading")
+    if threading is None or threading.active_count() == 1:
         return True
 
     def give_up(*_: object) -> None:

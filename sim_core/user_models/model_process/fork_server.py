@@ -57,7 +57,8 @@ def serve_forks(requests: _socket.socket, lifeline: int) -> tuple[Any, list[int]
             requests.close()
             _report_ends(connections, 0)
             os._exit(0)
-        if requests.fileno() not in ready or not (files := _receive_files(requests)):
+        files = _receive_files(requests) if requests.fileno() in ready else []
+        if not files:
             continue
         connection, *for_child = files
         try:

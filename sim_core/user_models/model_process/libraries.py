@@ -86,8 +86,10 @@ def _place_of(name: str) -> Path | None:
     """Return a top-level module's file or folder, without importing it."""
     with suppress(ImportError, ValueError, AttributeError):  # made at run time
         if spec := importlib.util.find_spec(name):
-            places = spec.submodule_search_locations or [str(spec.origin)] * spec.has_location
-            return next((Path(place) for place in places), None)
+            if spec.submodule_search_locations:
+                return Path(next(iter(spec.submodule_search_locations)))
+            if spec.has_location:
+                return Path(str(spec.origin))
     return None
 
 

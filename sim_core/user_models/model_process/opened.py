@@ -12,7 +12,7 @@ from posix import stat  # the watches replace that of `os`
 from typing import Any
 
 from .libraries import copy
-from .protocol import WORKER
+from .protocol import PACKAGE_FOLDER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
 from .startup._quorumlab_use import USES, Use
 
@@ -64,15 +64,14 @@ def install() -> None:
         journal.parent.mkdir(exist_ok=True)
         journal.touch()
         _watch.journal = os.environ[JOURNAL] = str(journal)
-        folders = filter(None, (f"{WORKER}/startup", os.environ.get("PYTHONPATH")))
+        folders = filter(None, (f"{PACKAGE_FOLDER}/startup", os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
     _watch.install()
     Use(_watch.note, _watch.may_be_of_project).install()
     if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
         accessor.stat, accessor.lstat = os.stat, os.lstat
-    if hasattr(
-        globber := getattr(sys.modules.get("glob"), "_StringGlobber", None), "lstat"
-    ):  # 3.13
+    globber = getattr(sys.modules.get("glob"), "_StringGlobber", None)
+    if hasattr(globber, "lstat"):  # Python 3.13
         globber.lstat = staticmethod(os.lstat)  # type: ignore[union-attr]
 
 

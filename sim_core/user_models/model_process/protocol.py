@@ -12,7 +12,9 @@ from typing import Any
 
 Values = dict[str, Any]
 STDLIB = str(Path(os.__file__).parent)
-WORKER = str(Path(__file__).parent)
+PACKAGE_FOLDER = str(Path(__file__).parent)
+"""The folder of this package. Its files are neither the model's nor a library's."""
+WORKER = PACKAGE_FOLDER
 MAX_LINE_BYTES = 2**30
 """Limit of one answer."""
 PRINTED = 2
@@ -40,7 +42,7 @@ def doubt(code: str, message: str, subjects: Sequence[str] = (), advice: str = "
 def is_own_file(file: str) -> bool:
     """Return whether a file belongs to the model, not to Python, a library or the worker."""
     is_library = any(part in file for part in ("site-packages", "dist-packages"))
-    return not is_library and not file.startswith((STDLIB, WORKER, "<"))
+    return not is_library and not file.startswith((STDLIB, PACKAGE_FOLDER, "<"))
 
 
 def format_error(raised: BaseException) -> str:
@@ -54,7 +56,7 @@ def format_error(raised: BaseException) -> str:
         frames.append(
             traceback.FrameSummary(error.filename, error.lineno, "<module>", line=error.text)
         )
-    own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB, WORKER))]
+    own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB, PACKAGE_FOLDER))]
     return "\n".join([text, *("  {}:{} in {}: {}".format(*frame) for frame in own[-MAX_FRAMES:])])
 
 

@@ -30,7 +30,7 @@ from .calling.loading import (
 )
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
-from .calling.stepping import LAST_ITEM, Driver
+from .calling.stepping import LAST_ITEM, Stepper
 from .calling.wrappers import wrapper_advice
 from .checkpoints.snapshots import run_steps
 from .checkpoints.spatial_index import watch_indexes
@@ -38,7 +38,7 @@ from .gathering import gathered
 from .hooks import counters_of_mesa
 from .libraries import library_versions, may_use_numpy
 from .messages import Description, Request, Response
-from .protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
+from .protocol import PACKAGE_FOLDER, PRINTED, NeedsWrapper, Unusable, Values, format_error
 from .reading.attributes import along_with_reporters
 from .reading.collections_log import watch_collectors
 from .reading.kept_tables import keep
@@ -182,32 +182,30 @@ class PythonModel:
                 for model in counters.keys() - earlier:
                     del counters[model]
                 return
-            driver = adapter.start(given, request)
-            assert isinstance(driver, Driver)
+            stepper = adapter.start(given, request)
+            assert isinstance(stepper, Stepper)
             if task == "trial":
-                yield {"done": True, "trial": try_out(driver, request["steps"])}
+                yield {"done": True, "trial": try_out(stepper, request["steps"])}
             elif task == "intervention":
                 from .trials.intervention import objection  # only this task needs it
 
                 change = Intervention(**request["intervention"], folder=str(self.folder))
-                found = {"objection": objection(driver, change, request["words"])}
+                found = {"objection": objection(stepper, change, request["words"])}
                 yield {"done": True, "found": found}
             elif task == "sample":
-                yield sample_tables(driver, request["steps"]) | {"done": True}
+                yield sample_tables(stepper, request["steps"]) | {"done": True}
             else:
-                yield run_own_way(driver, request["own_way"]) | {"done": True}
+                yield run_own_way(stepper, request["own_way"]) | {"done": True}
         except Exception as error:
             named = getattr(sys.modules[self.module_name], self.name.partition(".")[0])
             file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
             may_be_of_a_type = isinstance(
                 error, (TypeError, LookupError, AttributeError, ValueError)
             )
-            if (
-                may_be_of_a_type
-                and callable(named)
-                and (advice := wrapper_advice(named, self.name, self.module_name, file, request))
-            ):
-                raise Unusable(f"{format_error(error)}\n{advice}") from error
+            if may_be_of_a_type and callable(named):
+                advice = wrapper_advice(named, self.name, self.module_name, file, request)
+                if advice:
+                    raise Unusable(f"{format_error(error)}\n{advice}") from error
             self._show_wrapper(error)
 
     def _run(self, adapter: Function, given: Values, request: Request) -> Iterator[Response]:
@@ -216,7 +214,7 @@ class PythonModel:
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         started = adapter.start(given, request)
-        if isinstance(started, Driver):
+        if isinstance(started, Stepper):
             asked = request.get("intervention")
             change = Intervention(**asked, folder=str(self.folder)) if asked else None
             yield from gathered(run_steps(started, request, self.module_name, change))
@@ -300,10 +298,8 @@ class PythonModel:
 
     def _find(self, place: str) -> Any:
         module, _, name = place.rpartition(":")
-        if module in (
-            "",
-            self.module_name.rpartition(".")[2],
-        ):  # the model's own file, also in a package
+        own_file = self.module_name.rpartition(".")[2]  # without its package, if it has one
+        if module in ("", own_file):
             module = self.module_name
         return find(importlib.import_module(module), name)
 
@@ -312,7 +308,7 @@ class PythonModel:
         if isinstance(error, NeedsWrapper):
             raise Unusable(self._wrapper(str(error))) from error
         raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
-        is_our_call = raised_in.startswith(WORKER) or raised_in.endswith("/mesa/model.py")
+        is_our_call = raised_in.startswith(PACKAGE_FOLDER) or raised_in.endswith("/mesa/model.py")
         if not isinstance(error, TypeError) or not is_our_call or "argument" not in str(error):
             raise error
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error

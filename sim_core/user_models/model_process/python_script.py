@@ -41,7 +41,7 @@ class PythonScript:
         self.target, self.folder = target, Path.cwd()
         self.file = Path(target).absolute()
         self.seeds = Seeds()
-        self._worker = sys.modules["__main__"]  # which a run replaces
+        self._own_main = sys.modules["__main__"]  # keeps it alive when a run replaces it
 
     def describe(self, *, may_import: bool) -> Description:
         """Return the script's constants. Import the libraries at its top, so that forks have them."""
@@ -90,13 +90,11 @@ class PythonScript:
             printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
             metrics.update(report.flatten(printed, has_series=True))
         source = None
-        if (
-            not metrics
-            and file is None
-            and (computed := _computed_numbers(module, request["constants"]))
-        ):
-            metrics, source = report.flatten(computed), "held"
-            report.warn(FROM_VARIABLES)
+        if not metrics and file is None:
+            computed = _computed_numbers(module, request["constants"])
+            if computed:
+                metrics, source = report.flatten(computed), "held"
+                report.warn(FROM_VARIABLES)
         if not metrics:
             raise Unusable(
                 f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
@@ -164,7 +162,8 @@ def _calls_anything(tree: ast.Module) -> bool:
 
 def first_libraries(tree: ast.Module) -> Iterator[str]:
     """Yield what a script imports before any code of its own can set up those libraries."""
-    for node in tree.body[ast.get_docstring(tree) is not None :]:
+    has_docstring = ast.get_docstring(tree) is not None
+    for node in tree.body[1:] if has_docstring else tree.body:
         if isinstance(node, ast.Pass):  # a notebook's magic
             continue
         if not isinstance(node, (ast.Import, ast.ImportFrom)):

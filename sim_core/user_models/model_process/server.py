@@ -38,7 +38,7 @@ from .ending import (
 from .libraries import SHARE_AT, copy, import_from_copy
 from .messages import Request, Response
 from .position import share_position
-from .protocol import PRINTED, WORKER, format_error
+from .protocol import PACKAGE_FOLDER, PRINTED, format_error
 from .python_model import PythonModel
 from .target import Target
 from .watcher import exit_like, start_watcher
@@ -68,7 +68,8 @@ def main(target: str, mode: str = "") -> None:
     reply = partial(send_and_wait, responses, requests)
     if os.environ.pop(HEAD_START, "") and isinstance(model.python, PythonModel):
         model.python.before_import = partial(import_libraries_and_wait, reply=reply)
-    if (address := os.environ.pop(SHARE_AT, "")) and isinstance(model.python, PythonModel):
+    address = os.environ.pop(SHARE_AT, "")
+    if address and isinstance(model.python, PythonModel):
         from .shared_libraries import SharedImport
 
         model.python.before_import = SharedImport(
@@ -83,7 +84,9 @@ def main(target: str, mode: str = "") -> None:
             if copy().get("isolation") == "process" or (
                 description.get("obstacle_to_fork") and not copy().get("isolation")
             ):
-                replace_worker(model, requests, responses, UNLOADED)  # runs may need what it holds
+                replace_interpreter(
+                    model, requests, responses, UNLOADED
+                )  # runs may need what it holds
         elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
         else:
@@ -116,11 +119,11 @@ def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Fi
                 pass
         become_fresh_interpreter(model, request, responses)
     status = os.waitpid(child, 0)[1]
-    code = os.waitstatus_to_exitcode(status)
-    if code == ALMOST_ANSWERED:
+    exit_code = os.waitstatus_to_exitcode(status)
+    if exit_code == ALMOST_ANSWERED:
         responses.write(b"\n")
         responses.flush()
-    elif code != ANSWERED:
+    elif exit_code != ANSWERED:
         exit_like(status)
 
 
@@ -129,10 +132,12 @@ def become_fresh_interpreter(model: Target, request: Request, responses: IO[byte
     with tempfile.TemporaryFile() as file:
         send(file, request)
         file.seek(0)
-        replace_worker(model, file, responses, ONCE)
+        replace_interpreter(model, file, responses, ONCE)
 
 
-def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mode: str) -> NoReturn:
+def replace_interpreter(
+    model: Target, requests: IO[bytes], responses: IO[bytes], mode: str
+) -> NoReturn:
     """Go on in a new interpreter, which has none of this one's threads, sockets and locks."""
     os.dup2(requests.fileno(), 0)
     os.dup2(responses.fileno(), 1)
@@ -140,7 +145,7 @@ def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mod
         with suppress(OSError):  # the listing's own descriptor
             os.set_inheritable(int(path.name), int(path.name) <= PRINTED)
     os.chdir(model.folder)  # the import may have left it
-    command = [sys.executable, "-u", f"{WORKER}/__main__.py", model.text, mode]
+    command = [sys.executable, "-u", f"{PACKAGE_FOLDER}/__main__.py", model.text, mode]
     os.execv(sys.executable, command)  # noqa: S606
 
 

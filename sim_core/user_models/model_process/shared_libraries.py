@@ -110,10 +110,8 @@ class SharedImport:
         for file, place in zip(files, (0, 1, PRINTED)):
             os.dup2(file, place)
             os.close(file)
-        for place in (
-            requests,
-            responses,
-        ):  # the watcher must not keep the pipes of the server open
+        # The watcher must not keep the pipes of the server open.
+        for place in (requests, responses):
             os.dup2(PRINTED, place)
         start_watcher()
         os.dup2(0, requests, inheritable=False)

@@ -15,6 +15,7 @@ from ..messages import Request
 from ..protocol import Values
 from ..reading.mesa_names import private
 from . import arguments
+from .agentpy_stepping import AgentPyStepper, reporters_of
 from .arguments import (
     EMPTY,
     Make,
@@ -28,7 +29,7 @@ from .arguments import (
 from .hydra_app import describe_app, overrides_of, run_app
 from .loading import find
 from .source import names_in, returned_names
-from .stepping import AgentPyDriver, Driver, reporters_of
+from .stepping import Stepper
 
 
 class Finished(NamedTuple):
@@ -53,7 +54,7 @@ class Function:
         """Call the function or class. Another `make` writes the call down instead."""
         return call(self.factory, self.parameters, given, request["classes"], make)
 
-    def start(self, given: Values, request: Request) -> Driver | Finished:
+    def start(self, given: Values, request: Request) -> Stepper | Finished:
         """Run the model, or return it ready for its first step."""
         return Finished(self.make(given, request))
 
@@ -133,7 +134,8 @@ class Steps(Function):
         """The values of a default such as `scenario=Scenario(n=5)`."""
         if self.scenario is not None:
             defaults = dict(_defaults_of(self.scenario), rng=None)
-            if isinstance(usual := self.parameters["scenario"].default, self.scenario):
+            usual = self.parameters["scenario"].default
+            if isinstance(usual, self.scenario):
                 self._preset = {k: getattr(usual, k) for k in defaults if k != "rng"}
             defaults.update(self._preset)
             self.of_class = {
@@ -180,11 +182,11 @@ class Steps(Function):
             given["simulator"] = simulator
         return call(self.factory, self.of_class, given, classes, make)
 
-    def start(self, given: Values, request: Request) -> Driver:
+    def start(self, given: Values, request: Request) -> Stepper:
         """Return the model ready for its first step."""
         simulator = self.new_simulator()
         model = self.make(given, request, simulator=simulator)
-        return Driver(model, request, self.parameters, simulator, self.step_caller(given, request))
+        return Stepper(model, request, self.parameters, simulator, self.step_caller(given, request))
 
 
 def _needed_by_step(factory: Any) -> dict[str, Parameter]:
@@ -236,14 +238,14 @@ class AgentPy(Function):
         steps = {} if request["binding"]["method"] else {"steps": request["steps"]}
         return make(self.factory, {**steps, **converted(given, EMPTY)})
 
-    def start(self, given: Values, request: Request) -> Driver | Finished:
+    def start(self, given: Values, request: Request) -> Stepper | Finished:
         """Set the model up, or call a `run()` of its own."""
         model = self.make(given, request)
         if request["binding"]["method"]:
             returned = model.run()
             return Finished(reporters_of(model) or returned, model)
         model.sim_setup()
-        return AgentPyDriver(model, request)
+        return AgentPyStepper(model, request)
 
 
 def named_in(module: Any, name: str) -> tuple[Any, str]:

@@ -137,7 +137,8 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
             found["takes_any"] = True
             continue
         kind = class_of(each.annotation, each.default)
-        if (annotated := class_of(each.annotation, EMPTY)) in (bool, int, float, str):
+        annotated = class_of(each.annotation, EMPTY)
+        if annotated in (bool, int, float, str):
             found.setdefault("types", {})[name] = annotated.__name__
         options = list(typing.get_args(each.annotation))
         if typing.get_origin(each.annotation) is typing.Literal and is_plain(options):

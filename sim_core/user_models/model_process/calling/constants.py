@@ -157,7 +157,8 @@ def _entry(path: Path, sites: list[Site], assignments: list[Assignment], parsed:
 
 def _conflict(name: str, nodes: list[Any]) -> str:
     lines = sorted({node.lineno for node in nodes})
-    where = f"line{'s' if len(lines) > 1 else ''} {', '.join(map(str, lines))}"
+    numbers = ", ".join(map(str, lines))
+    where = f"lines {numbers}" if len(lines) > 1 else f"line {numbers}"
     return (
         f"{name} gets a value more than once ({where}), so setting it might have no effect. "
         "Keep one assignment, or write {{NAME}} at the one that you mean and set templates=[FILE]"

@@ -58,7 +58,8 @@ def first_imports(
     packages = [root / folder / "__init__.py" for folder in file.relative_to(root).parents][-2::-1]
     for source in filter(Path.is_file, [*packages, file]):
         tree = ast.parse(source.read_bytes())
-        for node in tree.body[ast.get_docstring(tree) is not None :]:
+        has_docstring = ast.get_docstring(tree) is not None
+        for node in tree.body[1:] if has_docstring else tree.body:
             if isinstance(node, ast.Import):
                 modules = [alias.name for alias in node.names]
             elif isinstance(node, ast.ImportFrom) and not node.level:

@@ -25,7 +25,7 @@ from ..protocol import Unusable, Values
 from ..reading.collections_log import catch_up
 
 if TYPE_CHECKING:
-    from .stepping import Driver
+    from .stepping import Stepper
 
 APPLY = "apply"
 
@@ -65,29 +65,27 @@ class Intervention(NamedTuple):
     folder: str
     """Where the run has started. The model may have left it since."""
 
-    def make(self, driver: Driver) -> None:
-        """Change the model, and note in its driver what has changed.
+    def make(self, stepper: Stepper) -> None:
+        """Change the model, and note in its stepper what has changed.
 
         Raises:
             NoSuchAttribute: Python would add it, and the model would never read it.
         """
-        for collector in driver.collectors:
-            catch_up(
-                collector.collector, driver.model
-            )  # while its agents are as they were collected
-            collector.current = (
-                None  # what it collects next may differ from the end of the last step
-            )
+        for collector in stepper.collectors:
+            # Take the notes now, while the agents are still as they were collected.
+            catch_up(collector.collector, stepper.model)
+            # After the change, what the model collects may differ from the end of the last step.
+            collector.current = None
         if self.apply is not None:
-            function_in(self.apply, self.folder)(driver.model, **self.values)
-            driver.changed = [APPLY]
+            function_in(self.apply, self.folder)(stepper.model, **self.values)
+            stepper.changed = [APPLY]
         else:
-            driver.changed = []
+            stepper.changed = []
             for path, value in assignments(self.values):
-                value_at(driver.model, path)  # it raises
-                if not _is_same(reduce(member_of, path.split("."), driver.model), value):
-                    driver.changed.append(path)
-                assign(driver.model, path, value)
+                value_at(stepper.model, path)  # it raises
+                if not _is_same(reduce(member_of, path.split("."), stepper.model), value):
+                    stepper.changed.append(path)
+                assign(stepper.model, path, value)
 
 
 def assignments(values: Values, prefix: str = "") -> Iterator[tuple[str, Any]]:

@@ -17,7 +17,7 @@ from typing import Any
 
 from ..forking import descriptors
 from ..hooks import before_call, when_imported
-from ..protocol import WORKER, is_own_file
+from ..protocol import PACKAGE_FOLDER, is_own_file
 
 
 class ImportedTwice(BaseException):
@@ -88,7 +88,9 @@ def import_root(path: Path) -> Path:
     if siblings and not level and path.parent.name not in imported - siblings:
         return path.parent
     is_named = path.parent.name in imported and path.parent != Path.cwd()
-    root = path.parents[level or is_named]  # a package needs no __init__.py
+    if not level and is_named:  # a package needs no __init__.py
+        level = 1
+    root = path.parents[level]
     while (root / "__init__.py").exists() and "." not in root.name and root.name not in sys.modules:
         root = root.parent
     return root
@@ -137,7 +139,7 @@ def own_modules(module_name: str) -> dict[str, str]:
         for name, file in loaded_files().items()
         if file.endswith(".py")
         and (is_own_file(file) or file.startswith(beside))
-        and not file.startswith(WORKER)
+        and not file.startswith(PACKAGE_FOLDER)
     }
 
 

@@ -64,7 +64,8 @@ def _trees(files: Iterable[str]) -> Iterator[ast.AST]:
     pending, seen = list(files), set[str]()
     folders = [Path(each) for each in sys.path if is_own_file(f"{each}/")]
     while pending:
-        if (file := pending.pop()) in seen:
+        file = pending.pop()
+        if file in seen:
             continue
         seen.add(file)
         if is_own_file(file):

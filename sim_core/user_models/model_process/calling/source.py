@@ -22,8 +22,8 @@ def names_in(function: Any) -> set[str]:
     >>> sorted(names_in(lambda model: print(model.day, end="")))
     ['', 'day', 'end', 'print']
     """
-    code = getattr(inspect.unwrap(function), "__code__", None)
-    return set() if code is None else set(_names(code))
+    code_object = getattr(inspect.unwrap(function), "__code__", None)
+    return set() if code_object is None else set(_names(code_object))
 
 
 def _names(part: Any) -> Iterator[str]:
@@ -80,8 +80,10 @@ def _takes_seed(node: ast.AST) -> bool:
 
 def returned_names(function: Any) -> list[str]:
     """Return the names in `return wait, self.busy`, if all such statements of a function agree."""
-    code = getattr(inspect.unwrap(function), "__code__", None)
-    definition = _function_at(code.co_filename, code.co_firstlineno) if code else None
+    code_object = getattr(inspect.unwrap(function), "__code__", None)
+    definition = None
+    if code_object:
+        definition = _function_at(code_object.co_filename, code_object.co_firstlineno)
     pending: list[ast.AST] = list(definition.body) if definition else []
     found = set()
     while pending:

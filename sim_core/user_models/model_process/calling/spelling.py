@@ -150,9 +150,8 @@ class Speller:
             self._taken.add(alias)
             self._names[module, name] = alias
             if all(map(_is_name, module.split("."))):
-                self.imports.append(
-                    f"from {module} import {name}" + f" as {alias}" * (alias != name)
-                )
+                statement = f"from {module} import {name}"
+                self.imports.append(statement if alias == name else f"{statement} as {alias}")
             else:
                 self.imports.append(f"{alias} = importlib.import_module({module!r}).{name}")
         return self._names[module, name]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import copy
 import math
 from collections.abc import Callable, Collection, Iterator, Mapping
-from numbers import Real
 from operator import methodcaller
 from typing import Any
 
@@ -18,6 +17,7 @@ from ..reading.attributes import (
     attributes_as_tables,
     members_now,
     named_attributes,
+    optional,
     step_attributes,
     unread_attributes,
     values_now,
@@ -28,6 +28,7 @@ from ..reading.kept_tables import Table
 from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
 from ..reading.report import Report, summarise
+from .stopping import is_boolean, wants_to_go_on, warn_of_ignored_end
 
 ONLY_AGENTS = doubt(
     "only-agents",
@@ -43,16 +44,10 @@ DRAWING_METRICS = doubt(
     "of a loop that calls it only at the end",
     advice="Give it a generator of its own.",
 )
-NO_FLAG = doubt(
-    "running-not-boolean",
-    "`running` is not a boolean, so runs went on after it had become 0",
-    advice="If that means the end, set stop_when='not running', and otherwise stop_when=never.",
-)
 PLAIN_STEP = methodcaller("step")
-END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
-class Driver:
+class Stepper:
     """A model with `step()`, and all that is known about its run so far."""
 
     reads_dictionaries = False
@@ -99,17 +94,7 @@ class Driver:
     @property
     def running(self) -> bool:
         """Whether the model wants to go on."""
-        if self.stop_when == "not running":
-            return bool(optional(self.model, "running", True))
-        if (
-            self.stop_when is None
-        ):  # the trial has seen no flag, but the model may set one at its end
-            value = optional(self.model, "running", True)
-            return bool(value) or not is_boolean(value)
-        if self.stop_when == "never":
-            return True
-        negation, _, name = self.stop_when.rpartition(" ")
-        return bool(named_attributes(self.model, [name], "stop_when")[name]) == bool(negation)
+        return wants_to_go_on(self.model, self.stop_when)
 
     def would_go_on(self, horizon: int) -> bool:
         """Return whether only the horizon has ended the run."""
@@ -118,15 +103,15 @@ class Driver:
     def step(self) -> Values:
         """Take one step and return its metrics."""
         if self.looks_for_end:
-            self._expect_no_end()
+            warn_of_ignored_end(self.model, self.signals, self.report)
         if not self.length and self.every and self.attributes:
             initial = members_now(self.model, self.attributes)
             if self.reads_arrays:
                 initial.update(self._arrays(values_now(self.model, self.attributes), initial))
             self.members.note(clock_of(self.model, 0), initial, self.every)
-        for collector in (
-            self.collectors if self.length and self.collectors else self.find_collectors()
-        ):
+        if not (self.length and self.collectors):
+            self.find_collectors()
+        for collector in self.collectors:
             catch_up(collector.collector, self.model)
             collector.before_step()
         if self.simulator is not None:
@@ -241,7 +226,8 @@ class Driver:
         """Return the attributes that `collect.attributes` names, and keep those of agents."""
         members: dict[str, Block] = {}
         values = named_attributes(self.model, self.attributes, members=members)
-        for table, block in self._arrays(values, members).items() if self.reads_arrays else ():
+        arrays = self._arrays(values, members) if self.reads_arrays else {}
+        for table, block in arrays.items():
             members[table] = block
             values.update({name: summarise(column) for name, column in block.columns.items()})
         step = clock_of(self.model, 0) or self.length  # in Mesa 2, the clock may stand still
@@ -266,37 +252,6 @@ class Driver:
         last = {each.name: newest(each.collector) for each in collectors}
         now = {each.name: newest(each.collect_now()) for each in collectors}
         return [self._metrics(last), self._metrics(now)]
-
-    def _expect_no_end(self) -> None:
-        """Warn if the model shows a sign of its end that the binding does not follow."""
-        if len(self.signals) > 1:
-            self.report.warn(
-                doubt(
-                    "steps-after-signal",
-                    "The model took steps after step() had returned {subject}",
-                    [str(self.signals[1])],
-                    "If that means the end, name an attribute that says so: stop_when=NAME. "
-                    "Otherwise set stop_when=never.",
-                )
-            )
-        for name in ("running", *END_FLAGS):
-            try:
-                value = getattr(self.model, name, None)
-            except Exception:  # noqa: BLE001 - a property that the model never asks in this state
-                value = None
-            if value is None:
-                continue
-            if name == "running" and isinstance(value, Real) and not value:
-                self.report.warn(NO_FLAG)
-            elif name != "running" and is_boolean(value) and value:
-                self.report.warn(
-                    doubt(
-                        "steps-after-flag",
-                        "The model took steps after `{subject}` was true",
-                        [name],
-                        f"If that means the end, set stop_when={name}, and otherwise stop_when=never.",
-                    )
-                )
 
     def find_collectors(self) -> list[Collector]:
         """Return the model's collectors, or none if it has `metrics()`."""
@@ -324,12 +279,10 @@ class Driver:
         elif not self.collectors:
             values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
             self.source = "step" if values else "attributes"
-            if (
-                not values
-                and hasattr(type(self.model), "run_for")
-                and (recorder := recorder_of(self.model))
-            ):
-                values, self.source = self.report.flatten(recorded(recorder)), "recorder"
+            if not values and hasattr(type(self.model), "run_for"):
+                recorder = recorder_of(self.model)
+                if recorder:
+                    values, self.source = self.report.flatten(recorded(recorder)), "recorder"
         else:
             self.source = "collectors"
         if not self.attributes:
@@ -363,65 +316,5 @@ class Driver:
         return metrics
 
 
-def optional(model: Any, name: str, default: Any) -> Any:
-    """Return an attribute that a model may lack. Its `__getattr__` may say so with a `KeyError`."""
-    try:
-        return getattr(model, name, default)
-    except KeyError:
-        if hasattr(type(model), name):  # a property that has failed
-            raise
-        return default
-
-
-def is_boolean(value: Any) -> bool:
-    """Return whether a value is a boolean of Python or NumPy."""
-    return type(value).__name__ in ("bool", "bool_")
-
-
 def _drives(simulator: Any, model: Any) -> bool:
     return hasattr(type(simulator), "run_for") and getattr(simulator, "model", None) is model
-
-
-class AgentPyDriver(Driver):
-    """An AgentPy model after `sim_setup()`. This takes the same steps as its `run()`."""
-
-    def would_go_on(self, horizon: int) -> bool:
-        """Return whether the run has reached the horizon, where AgentPy itself clears `running`."""
-        return self.length >= horizon
-
-    def step(self) -> Values:
-        """Take one step and return what was recorded in it."""
-        self.model.sim_step()
-        self.length += 1
-        return self._recorded(since=self.model.t)
-
-    def final(self) -> Values:
-        """Return what the model reports at its end, and the last records."""
-        self.model.end()
-        reported = self.report.flatten(reporters_of(self.model))
-        return {**reported, **self._recorded(since=0), **reported}
-
-    def _recorded(self, since: int) -> Values:
-        values = self._named()
-        for kind, logs in self.model._logs.items():  # noqa: SLF001
-            columns: dict[str, dict[int, list[Any]]] = {}
-            for log in logs.values():
-                for name in (name for name in log if name != "t"):
-                    for time, value in zip(reversed(log["t"]), reversed(log[name])):
-                        if time < since:
-                            break
-                        if value is not None:
-                            columns.setdefault(name, {}).setdefault(time, []).append(value)
-                            break
-            for name, by_time in columns.items():
-                newest = by_time[max(by_time)]
-                if kind == self.model.type:
-                    values[name] = newest[0]
-                else:
-                    values[f"{kind}.{name}"] = summarise(newest)
-        return self.report.flatten(values)
-
-
-def reporters_of(model: Any) -> Values:
-    """Return what an AgentPy model has reported, without the seed that AgentPy adds."""
-    return {name: value for name, value in model.reporters.items() if name != "seed"}

@@ -18,7 +18,7 @@ from collections.abc import Collection, Iterator
 from typing import Any
 
 from ..libraries import WELL_KNOWN
-from ..protocol import STDLIB, WORKER
+from ..protocol import PACKAGE_FOLDER, STDLIB
 
 CONTAINERS = (dict, list, set)
 DEPTH = 2
@@ -34,7 +34,7 @@ def library_variables(own: Collection[str]) -> dict[int, str]:
     for name, module in list(sys.modules.items()):
         file = str(getattr(module, "__dict__", {}).get("__file__") or STDLIB)
         is_pythons = file.startswith(STDLIB) and "-packages" not in file
-        is_known = name.partition(".")[0] in WELL_KNOWN or file.startswith(WORKER)
+        is_known = name.partition(".")[0] in WELL_KNOWN or file.startswith(PACKAGE_FOLDER)
         if not (name in own or is_pythons or is_known):
             found.update(_changeable_in(module, name, DEPTH))
     return found

@@ -23,7 +23,7 @@ from functools import cache, partial
 from pathlib import PosixPath, PurePosixPath
 from typing import Any
 
-from ..protocol import WORKER
+from ..protocol import PACKAGE_FOLDER
 from . import idle_objects
 from .containers import expect_restorable
 from .obstacles import Obstacle, attributes_of, refused
@@ -88,7 +88,7 @@ class _Unpickler(pickle.Unpickler):
 def _todays_name(module: str) -> str:
     """Until 0.4.0, the worker's modules were in no folders."""
     package, _, own = module.partition(".")
-    folders = (f for f in FOLDERS if os.access(f"{WORKER}/{f}/{own}.py", os.F_OK))
+    folders = (f for f in FOLDERS if os.access(f"{PACKAGE_FOLDER}/{f}/{own}.py", os.F_OK))
     return ".".join([package, *folders, own]) if package == "quorumlab_worker" else module
 
 
@@ -283,25 +283,28 @@ def _reduce_function(function: Any) -> Any:
         return NotImplemented
     module = sys.modules.get(function.__globals__.get("__name__"))
     is_of_module = getattr(module, "__dict__", None) is function.__globals__
-    code = marshal.dumps(_in_file(function.__code__, ""))  # `relocation` corrects paths in texts
-    parts = code, module if is_of_module else function.__globals__, function.__name__
+    # The file's path is saved apart, as a text: `relocation` cannot correct it within bytecode.
+    bytecode = marshal.dumps(_in_file(function.__code__, ""))
+    parts = bytecode, module if is_of_module else function.__globals__, function.__name__
     state = {name: getattr(function, name) for name in FUNCTION_STATE}
     return _then(
         _function, (*parts, function.__closure__, function.__code__.co_filename), _set_all, state
     )
 
 
-def _function(code: bytes, scope: Any, name: str, closure: Any, file: str = "") -> Any:
+def _function(bytecode: bytes, scope: Any, name: str, closure: Any, file: str = "") -> Any:
     variables = scope if isinstance(scope, dict) else vars(scope)
-    loaded = marshal.loads(code)  # noqa: S302
+    loaded = marshal.loads(bytecode)  # noqa: S302
     return types.FunctionType(
         _in_file(loaded, file or loaded.co_filename), variables, name, None, closure
     )
 
 
-def _in_file(code: types.CodeType, file: str) -> types.CodeType:
-    inner = (_in_file(c, file) if isinstance(c, types.CodeType) else c for c in code.co_consts)
-    return code.replace(co_filename=file, co_consts=tuple(inner))
+def _in_file(code_object: types.CodeType, file: str) -> types.CodeType:
+    inner = (
+        _in_file(c, file) if isinstance(c, types.CodeType) else c for c in code_object.co_consts
+    )
+    return code_object.replace(co_filename=file, co_consts=tuple(inner))
 
 
 def _reduce_cell(cell: Any) -> Any:

@@ -28,7 +28,7 @@ from typing import IO, Any
 from .. import opened
 from ..calling.intervention import Intervention, function_in
 from ..calling.loading import own_modules
-from ..calling.stepping import Driver
+from ..calling.stepping import Stepper
 from ..generators import generator_states, set_generator_states, state_of
 from ..hooks import counters_of_mesa
 from ..messages import Request, Response
@@ -59,7 +59,9 @@ NOT_WORTH_IT = doubt(
     f"{OWN_WARM_UP} to simulate it is quicker than to save and load the model",
     advice="To share it all the same, set checkpoints=true.",
 )
-OF_THE_DRIVER = ("length", "report", "members", "changed")
+STEPPER = "driver"
+"""The key of the stepper's attributes in a state. The checkpoints of all releases have this text."""
+OF_THE_STEPPER = ("length", "report", "members", "changed")
 """What is kept beside the bytes of a model that saves itself."""
 MAX_NAMED_SETS = 3
 SAVED, FAILED, WARNED = range(3)
@@ -98,44 +100,46 @@ class Schedule:
 
 
 def run_steps(
-    driver: Driver, request: Request, module: str, change: Intervention | None = None
+    stepper: Stepper, request: Request, module: str, change: Intervention | None = None
 ) -> Iterator[Response]:
     """Yield the metrics of each step until the model stops, and checkpoints."""
     if request["resume"] is not None:
-        _resume(driver, request["resume"], module, change)
+        _resume(stepper, request["resume"], module, change)
         yield {"resumed": True}
     began = awaited_at = time.monotonic()
     warm_up_end = request.get("warm_up_end")
     schedule = Schedule(request["checkpoint_every"], request["steps"], began, warm_up_end)
     saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
-    while driver.length < request["steps"] and driver.running:
+    while stepper.length < request["steps"] and stepper.running:
         now = time.monotonic()
-        if saves and change and change.apply and driver.length > change.step:
-            saves = not _saves_itself(
-                driver.model
-            )  # its save() may lack what the function has done
-        if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
+        if saves and change and change.apply and stepper.length > change.step:
+            # The model's own save() may leave out what the intervention's function has done.
+            saves = not _saves_itself(stepper.model)
+        newly_due = None
+        if saves and due is None:
+            newly_due = due = schedule.checkpoint_after(stepper.length, now)
+        if newly_due:
             used = _processor_seconds()
-            taken = _take_snapshot(driver, module, request)
+            taken = _take_snapshot(stepper, module, request)
             cost = 2 * (_processor_seconds() - used)  # loading takes about as long
             is_weighed = due == warm_up_end and request["weighs_warm_up"] and not request["resume"]
             if not isinstance(taken, bytes):
                 state_file.discard()
-                is_warm_up = driver.length < (warm_up_end or 0)
-                driver.report.warn(_of_warm_up(taken) if is_warm_up else taken)
+                is_warm_up = stepper.length < (warm_up_end or 0)
+                stepper.report.warn(_of_warm_up(taken) if is_warm_up else taken)
                 saves, due = False, None
             elif is_weighed and cost > max(SLIGHT_SECONDS, now - began):
                 state_file.discard()
-                driver.report.warn(NOT_WORTH_IT)
+                stepper.report.warn(NOT_WORTH_IT)
                 schedule.warm_up_end = due = None
             else:
                 snapshot, evidence = taken, []
             schedule.taken(now, time.monotonic())
-        metrics = _step(driver, change)
-        yield {"step": driver.length, "metrics": metrics}
+        metrics = _step(stepper, change)
+        yield {"step": stepper.length, "metrics": metrics}
         if due is not None:
-            evidence.append(_evidence(driver.model, metrics))
-        if due == driver.length:
+            evidence.append(_evidence(stepper.model, metrics))
+        if due == stepper.length:
             header = json.dumps({"evidence": evidence, **place()}).encode()
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
             response: Response = {"step": due, "checkpoint": state, "opened": opened.report()}
@@ -151,10 +155,10 @@ def run_steps(
         state_file.discard()
 
 
-def _step(driver: Driver, change: Intervention | None) -> Values:
-    if change is not None and driver.length == change.step:
-        change.make(driver)
-    return driver.step()
+def _step(stepper: Stepper, change: Intervention | None) -> Values:
+    if change is not None and stepper.length == change.step:
+        change.make(stepper)
+    return stepper.step()
 
 
 def _processor_seconds() -> float:
@@ -169,16 +173,16 @@ def _of_warm_up(warning: Values) -> Values:
     return warning | {"code": NOT_SHARED, "message": warning["message"].replace(STARTS_OVER, start)}
 
 
-def _take_snapshot(driver: Driver, module: str, request: Request) -> bytes | Values:
+def _take_snapshot(stepper: Stepper, module: str, request: Request) -> bytes | Values:
     """Do what `_snapshot` does, in a child process if that is possible."""
     take = partial(
         _snapshot,
-        driver,
+        stepper,
         module,
         has_threads=other_threads_run(),
         has_intervention="intervention" in request,
     )
-    can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
+    can_fork = request["isolation"] == "fork" and not _saves_itself(stepper.model)
     try:
         return _in_fork(take) if can_fork else take()
     except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
@@ -189,32 +193,33 @@ def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
     """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower."""
     reading, writing = os.pipe()
     generators = generator_states()
-    if (child := os.fork()) == 0:
+    child = os.fork()
+    if child == 0:
         set_generator_states(generators)  # Python and Numba seed theirs anew in a fork
-        code = FAILED
+        exit_code = FAILED
         try:
             taken = take()
             with os.fdopen(writing, "wb") as pipe:
                 pipe.write(taken if isinstance(taken, bytes) else json.dumps(taken).encode())
-            code = SAVED if isinstance(taken, bytes) else WARNED
+            exit_code = SAVED if isinstance(taken, bytes) else WARNED
         finally:
-            os._exit(code)
+            os._exit(exit_code)
     os.close(writing)
     with os.fdopen(reading, "rb") as answer:
         content = answer.read()
-    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-    if code == WARNED:
+    exit_code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if exit_code == WARNED:
         return dict(json.loads(content))
-    return content if code == SAVED else _failure(f"saving it ended with code {code}")
+    return content if exit_code == SAVED else _failure(f"saving it ended with code {exit_code}")
 
 
 def _snapshot(
-    driver: Driver, module: str, *, has_threads: bool, has_intervention: bool
+    stepper: Stepper, module: str, *, has_threads: bool, has_intervention: bool
 ) -> bytes | Values:
     """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
     own, variables = set(own_modules(module)), {}
     try:
-        state = _state(driver, own)
+        state = _state(stepper, own)
         variables = state.get("variables", {})
         writer = state_file.StateWriter()
         forbidden = library_variables(own) if has_intervention else None
@@ -223,7 +228,7 @@ def _snapshot(
         )
         small = writer.finish()
     except Obstacle as obstacle:
-        return obstacle.warning(_roots(driver, variables))
+        return obstacle.warning(_roots(stepper, variables))
     except Exception as error:  # noqa: BLE001 - the model's save() can fail in any way
         return _failure(f"{type(error).__name__}: {error!s:.200}")
     return IN_FILE if small is None else zlib.compress(small, 1)
@@ -233,33 +238,33 @@ def _failure(reason: str) -> Values:
     return doubt("cannot-save", STARTS_OVER + " {subjects}.", [reason])
 
 
-def _roots(driver: Driver, variables: dict[global_state.Route, Any]) -> list[Named]:
+def _roots(stepper: Stepper, variables: dict[global_state.Route, Any]) -> list[Named]:
     """Return where the paths in warnings begin: at the model, and at the variables of modules."""
     named = [(global_state.path_of(route), value) for route, value in variables.items()]
-    return [(type(driver.model).__name__, driver.model), *named]
+    return [(type(stepper.model).__name__, stepper.model), *named]
 
 
-def _state(driver: Driver, own: set[str]) -> Values:
+def _state(stepper: Stepper, own: set[str]) -> Values:
     """Return the model, what its code remembers, and the files that it has written."""
-    saved = driver.model.save() if _saves_itself(driver.model) else None
+    saved = stepper.model.save() if _saves_itself(stepper.model) else None
     state: Values
     if isinstance(saved, (bytes, bytearray, memoryview)):
         state = {
             "saved": bytes(saved),
-            "driver": {name: getattr(driver, name) for name in OF_THE_DRIVER},
+            STEPPER: {name: getattr(stepper, name) for name in OF_THE_STEPPER},
             "collected": {
                 name: {key: vars(each)[key] for key in DATA if key in vars(each)}
-                for name, each in collectors_of(driver.model).items()
+                for name, each in collectors_of(stepper.model).items()
             },
         }
     else:
-        state = {"driver": vars(driver), "variables": global_state.variables(own)}
+        state = {STEPPER: vars(stepper), "variables": global_state.variables(own)}
     state["generators"], state["written"] = generator_states(), dict(opened.written)
     state["changes"] = written.saved_changes(state_file.MAX_BYTES)
     return state
 
 
-def _resume(driver: Driver, checkpoint: Values, module: str, change: Intervention | None) -> None:
+def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervention | None) -> None:
     """Put a new model into the state of a checkpoint.
 
     Raises:
@@ -270,28 +275,27 @@ def _resume(driver: Driver, checkpoint: Values, module: str, change: Interventio
     if change is not None and change.step < checkpoint["step"] - len(then["evidence"]):
         if change.apply is not None:
             function_in(change.apply, change.folder)  # the state may hold objects of its module
-        elif _saves_itself(driver.model):
-            change.make(
-                driver
-            )  # its save() may leave out an attribute that it takes for a constant
+        elif _saves_itself(stepper.model):
+            # The model's own save() may leave out an attribute that it takes for a constant.
+            change.make(stepper)
     if snapshot == IN_FILE:
-        if not _saves_itself(driver.model):
-            _release_model(driver)
+        if not _saves_itself(stepper.model):
+            _release_model(stepper)
         file = state_file.open_unnoticed(checkpoint["file"], "rb")
     else:
         file = io.BytesIO(zlib.decompress(snapshot))
     with file, relocated(file, then, place()) as here, refusing_emptied():
         state = _loaded(here)
-        _restore(driver, state)
+        _restore(stepper, state)
     for expected in then["evidence"]:
-        if _evidence(driver.model, _step(driver, change)) != expected:
-            raise Unusable(f"a restored run takes other steps{_cause(driver, state, module)}")
+        if _evidence(stepper.model, _step(stepper, change)) != expected:
+            raise Unusable(f"a restored run takes other steps{_cause(stepper, state, module)}")
 
 
-def _release_model(driver: Driver) -> None:
+def _release_model(stepper: Stepper) -> None:
     """Free the new model's memory for the saved one, which replaces it and Mesa's counter for it."""
     counters_of_mesa().clear()
-    driver.model = driver.simulator = None
+    stepper.model = stepper.simulator = None
     gc.collect()
 
 
@@ -305,26 +309,27 @@ def _loaded(file: IO[bytes]) -> Values:
         raise Unusable(f"an object does not load ({reason}), so {SAVE_YOURSELF}") from error
 
 
-def _restore(driver: Driver, state: Values) -> None:
+def _restore(stepper: Stepper, state: Values) -> None:
     files = state.get("files", {})  # a checkpoint of 0.2.0 has only these
     written.restore(
         state.get("changes") or {n: (stat.S_IFREG | 0o644, c) for n, c in files.items()}
     )
     opened.written.update(state["written"])
-    vars(driver).update(state["driver"])
+    vars(stepper).update(state[STEPPER])
     if "saved" in state:
-        driver.model.load(state["saved"])
-        for name, collector in collectors_of(driver.model).items():
+        stepper.model.load(state["saved"])
+        for name, collector in collectors_of(stepper.model).items():
             collector.__dict__.update(state.get("collected", {}).get(name, {}))
-    if any(map(lacks_earlier_values, collectors_of(driver.model).values())):
+    if any(map(lacks_earlier_values, collectors_of(stepper.model).values())):
         raise Unusable("an earlier release has not kept the agents as they were collected")
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
 
 
-def _cause(driver: Driver, state: Values, module: str) -> str:
+def _cause(stepper: Stepper, state: Values, module: str) -> str:
     """Return the rest of the sentence that says that a restored run takes other steps."""
-    if sets := sets_by_address(_roots(driver, state.get("variables", {})), own_modules(module)):
+    sets = sets_by_address(_roots(stepper, state.get("variables", {})), own_modules(module))
+    if sets:
         return (
             ", and the order of a set of objects depends on their addresses in memory. "
             f"Use a list or an AgentSet for {', '.join(sets[:MAX_NAMED_SETS])}"

@@ -13,7 +13,7 @@ from types import FrameType
 from typing import NamedTuple
 
 from ..hooks import counters_of_mesa
-from ..protocol import WORKER, Values, is_own_file
+from ..protocol import PACKAGE_FOLDER, Values, is_own_file
 from .clock import Instrument
 
 FRAMES = ((0.3, 24), (2.0, 8), (math.inf, 4))
@@ -23,7 +23,7 @@ POLL_SECONDS = 0.002
 MORE = 1.2
 """A new snapshot is due when the time or the memory has grown by this factor."""
 MIN_BYTES = 50_000
-OWN_FILES = (WORKER, tracemalloc.__file__)
+OWN_FILES = (PACKAGE_FOLDER, tracemalloc.__file__)
 
 Stack = tuple[tuple[str, int], ...]
 
@@ -114,7 +114,8 @@ class Memory(Instrument):
     def _snapshot(self) -> Snapshot:
         with self._lock:
             seconds, used = time.perf_counter() - self._began, time.thread_time()
-            self._snapshots.append(taken := Snapshot(seconds, _stacks()))
+            taken = Snapshot(seconds, _stacks())
+            self._snapshots.append(taken)
             self._own_bytes = max(0, tracemalloc.get_traced_memory()[0] - taken.size)
             self._began += time.thread_time() - used
             return taken

@@ -116,12 +116,14 @@ def tables_of(
         if collector.model_vars:
             yield f"{prefix}model", _model_table(collector, every or 1)
         for own, columns in getattr(collector, "tables", {}).items():
-            is_taken = own in ("model", "agents")
-            yield f"{prefix}{'table.' * is_taken}{own}", Table(dict(columns))
-        if blocks := _collected(model, collector, every or LAST_ONLY):
+            label = f"table.{own}" if own in ("model", "agents") else own  # these names are taken
+            yield f"{prefix}{label}", Table(dict(columns))
+        blocks = _collected(model, collector, every or LAST_ONLY)
+        if blocks:
             agents[f"{prefix}agents"] = blocks
         if not number and (along := notes_on_agents(collector).get("members")):
-            if len(own := members.get("agents", {})) > 1 and own.keys() - {0, *blocks}:
+            own = members.get("agents", {})
+            if len(own) > 1 and own.keys() - {0, *blocks}:
                 agents["agent_attributes"] = own  # with steps in which the model has not collected
             members = {**members, **along.tables}
     for name, steps in members.items():

@@ -30,6 +30,16 @@ BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "se
 CONTAINERS = (list, tuple, deque, Mapping)
 
 
+def optional(model: Any, name: str, default: Any) -> Any:
+    """Return an attribute that a model may lack. Its `__getattr__` may say so with a `KeyError`."""
+    try:
+        return getattr(model, name, default)
+    except KeyError:
+        if hasattr(type(model), name):  # a property that has failed
+            raise
+        return default
+
+
 def named_attributes(
     model: Any,
     names: Sequence[str],
@@ -147,7 +157,8 @@ def _members(collection: Any) -> list[tuple[Any, Any]] | None:
 
 def _of_members(collection: Any, parts: Sequence[str]) -> Block | None:
     """Return an attribute of each member, with None for those that lack it."""
-    if (found := _members(collection)) is None or (not found and isinstance(collection, Mapping)):
+    found = _members(collection)
+    if found is None or (not found and isinstance(collection, Mapping)):
         return None
     values = []
     for _, member in found:

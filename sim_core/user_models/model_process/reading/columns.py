@@ -132,25 +132,25 @@ class Encoder:
         return self._of_texts(values, is_made=kind != "text")
 
     def _of_numbers(self, values: Sequence[Any], kind: str) -> Values:
-        code, convert = NUMBERS[kind]
+        type_code, convert = NUMBERS[kind]
         if kind == "int" and (narrow := self._narrow(values, 8)):
             return {"type": kind, **narrow}
         try:
             try:
-                numbers = array(code, values)
+                numbers = array(type_code, values)
             except TypeError:  # NumPy's booleans are no integers
-                numbers = array(code, map(convert, values))
+                numbers = array(type_code, map(convert, values))
         except OverflowError:
             return self._of_texts(values, is_made=True)
         return {"type": kind, "values": self._packed(numbers)}
 
     def _narrow(self, values: Sequence[Any], whole_bytes: int) -> Values:
         """Return integers in one, two or four bytes each, if they fit. They count with their whole size."""
-        for code in "Bhi":
+        for type_code in "Bhi":
             with suppress(struct.error, TypeError, OverflowError):
-                content = struct.Struct(f"{len(values)}{code}").pack(*values)
+                content = struct.Struct(f"{len(values)}{type_code}").pack(*values)
                 self.n_bytes += (whole_bytes * len(values) - len(content)) * 4 // 3
-                return {"sent_as": code, "values": self._packed(content)}
+                return {"sent_as": type_code, "values": self._packed(content)}
         return {}
 
     def _of_array(self, values: Any) -> Values:
@@ -194,10 +194,10 @@ class Encoder:
     def _of_texts(self, values: Sequence[Any], *, is_made: bool) -> Values:
         self.has_made_text |= is_made
         values = list(map(as_text, values)) if is_made else values
-        codes = {value: code for code, value in enumerate(dict.fromkeys(values))}
-        texts = list(map(as_text, codes))
+        places = {value: place for place, value in enumerate(dict.fromkeys(values))}
+        texts = list(map(as_text, places))
         self.n_bytes += sum(map(len, texts))
-        numbers = list(map(codes.__getitem__, values))
+        numbers = list(map(places.__getitem__, values))
         return {"type": "text", "texts": texts, **self._narrow(numbers, 4)}
 
     def _packed(self, content: Any) -> str:
@@ -209,9 +209,9 @@ class Encoder:
 def compact(values: Sequence[Any]) -> Sequence[Any]:
     """Return numbers of one kind as an array, which takes a quarter of the memory."""
     kinds = {kind.__name__ for kind in set(map(type, values))}
-    code = "d" if kinds <= {"float", "float64"} else "q" if kinds <= {"int", "int64"} else ""
+    type_code = "d" if kinds <= {"float", "float64"} else "q" if kinds <= {"int", "int64"} else ""
     with suppress(OverflowError):  # such integers become text
-        return array(code, values) if code else values
+        return array(type_code, values) if type_code else values
     return values
 
 
@@ -227,7 +227,8 @@ def estimated_bytes(values: Sequence[Any], depth: int = 0) -> float:
             )
         else:
             size += {"null": 0, "bool": 1, "int": 8, "float": 8}.get(_kind_of(type(value)), 4)
-    if (n_items := sum(map(_n_items, sample))) > len(sample):  # one list may be far the longest
+    n_items = sum(map(_n_items, sample))
+    if n_items > len(sample):  # one list may be far the longest
         return size * sum(map(_n_items, values)) / n_items
     return size * len(values) / max(1, len(sample))
 

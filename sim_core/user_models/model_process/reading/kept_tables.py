@@ -41,9 +41,11 @@ def tables_in(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, Tab
     if (columns := _columns_of(value)) is not None:
         if len(columns) <= MAX_COLUMNS:
             yield ".".join(path) or "result", Table(columns)
-    elif not hasattr(type(value), "iloc") and len(fields := fields_of(value) or ()) <= MAX_NESTED:
-        for key, part in fields:
-            yield from tables_in(part, (*path, str(key)))
+    elif not hasattr(type(value), "iloc"):
+        fields = fields_of(value) or []
+        if len(fields) <= MAX_NESTED:
+            for key, part in fields:
+                yield from tables_in(part, (*path, str(key)))
 
 
 def _columns_of(value: Any) -> Values | None:
@@ -73,11 +75,10 @@ def _are_columns_with_text(parts: list[Any]) -> bool:
 def _of_records(items: Iterable[Any]) -> Values | None:
     rows = []
     for item in items:
-        if (
-            type(item) in SCALARS
-            or hasattr(type(item), "columns")
-            or not (fields := fields_of(item))
-        ):
+        if type(item) in SCALARS or hasattr(type(item), "columns"):
+            return None
+        fields = fields_of(item)
+        if not fields:
             return None
         rows.append(dict(fields))
     names = dict.fromkeys(name for row in rows for name in row)
@@ -133,7 +134,8 @@ def _keep(report: Report, name: str, table: Table) -> None:
     while name in report.records:
         name += "_"
     report.records[name] = {"columns": columns, "last_step": step, "bytes": size}
-    if texts := [
+    texts = [
         f"{name}.{key}" for key, each in encoders.items() if each.has_made_text and key != "agent"
-    ]:
+    ]
+    if texts:
         report.warn(AS_TEXT | {"subjects": texts})

@@ -117,7 +117,8 @@ def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
                     advice="To have it stepped, name its class in --model.",
                 )
             )
-    if callable(own := _metrics_method(model)):
+    own = _metrics_method(model)
+    if callable(own):
         return own()
     collected = {
         name: {**newest(each), **each.model_vars} for name, each in collectors_of(model).items()

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ..libraries import COPY, copy
 from ..messages import Response
-from ..protocol import WORKER, Unusable, Values
+from ..protocol import PACKAGE_FOLDER, Unusable, Values
 from ..startup._quorumlab_files import JOURNAL
 
 if TYPE_CHECKING:
@@ -41,7 +41,8 @@ def run_script(text: str, folder: Path) -> Iterator[Response]:
     extras: Values = {}
     with subprocess.Popen(command, stdout=pipe, cwd=folder, env=plain_environment(top)) as process:  # noqa: S603
         for line in _lines_of(process):
-            if (found := LINE.match(line)) and found[1]:
+            found = LINE.match(line)
+            if found and found[1]:
                 yield {"step": int(found[1]), "metrics": json.loads(found[3])}
             elif found:
                 extras[found[2].decode()] = json.loads(found[3])
@@ -74,5 +75,7 @@ def plain_environment(top: str) -> dict[str, str]:
     moved = [each for each in copy().get("moved", ()) if each not in given]
     paths = [top + each if f"{each}/".startswith(root) else each for each in (*given, *moved)]
     found = {name: value for name, value in os.environ.items() if name not in (COPY, JOURNAL)}
-    found["PYTHONPATH"] = os.pathsep.join(p for p in paths if p and not p.startswith(WORKER))
+    found["PYTHONPATH"] = os.pathsep.join(
+        p for p in paths if p and not p.startswith(PACKAGE_FOLDER)
+    )
     return found

@@ -16,8 +16,9 @@ from ..calling.intervention import (
     function_in,
     value_at,
 )
-from ..calling.stepping import Driver, optional
+from ..calling.stepping import Stepper
 from ..protocol import format_error
+from ..reading.attributes import optional
 
 SECONDS, SECONDS_IF_NAMED = 0.5, 10.0
 """How long the model is stepped for a missing attribute to appear: the latter if its code has that name."""
@@ -31,25 +32,25 @@ READ_ONLY = (
 )
 
 
-def objection(driver: Driver, change: Intervention, words: Collection[str]) -> str | None:
+def objection(stepper: Stepper, change: Intervention, words: Collection[str]) -> str | None:
     """Return why an intervention cannot work, or None. `words` are the names in the model's code."""
     if change.apply is not None:
         return _to_function(change)
     began = time.monotonic()
     for path, _ in assignments(change.values):
-        while (missing := _missing(driver.model, path)) is not None:
-            if missing.holder is driver.model and _agents_have(driver.model, missing.name):
+        while (missing := _missing(stepper.model, path)) is not None:
+            if missing.holder is stepper.model and _agents_have(stepper.model, missing.name):
                 return OF_AGENTS.format(path=path, name=missing.name)
-            if driver.length >= change.step:
+            if stepper.length >= change.step:
                 return str(missing)
             is_named = missing.name in words
             limit = SECONDS_IF_NAMED if is_named else SECONDS
-            if not driver.running or time.monotonic() - began > limit:
+            if not stepper.running or time.monotonic() - began > limit:
                 if is_named:  # a later step may make it. If none does, the run fails and says so
                     break
                 return str(missing)
-            driver.step()  # many models make an attribute in their first step
-        if missing is None and (what := _why_not_settable(driver.model, path)):
+            stepper.step()  # many models make an attribute in their first step
+        if missing is None and (what := _why_not_settable(stepper.model, path)):
             return READ_ONLY.format(path=path, what=what)
     return None
 

@@ -6,7 +6,7 @@ import signal
 from contextlib import suppress
 from typing import Any
 
-from ..calling.stepping import Driver
+from ..calling.stepping import Stepper
 from ..messages import Response
 from ..protocol import Values
 from ..reading.report import Report
@@ -16,7 +16,7 @@ class _TooLong(BaseException):
     """No `except Exception` of the model catches it."""
 
 
-def run_own_way(driver: Driver, way: Values) -> Response:
+def run_own_way(stepper: Stepper, way: Values) -> Response:
     """Return the `readings` of the model afterwards, of which there are none if it takes too long.
 
     `way` has the `method`, its `arguments`, the `seconds` that it may take, and the number of steps
@@ -27,17 +27,17 @@ def run_own_way(driver: Driver, way: Values) -> Response:
         raise _TooLong
 
     if way["stop_after"] is not None:
-        _stop_after(driver.model, way["stop_after"])
+        _stop_after(stepper.model, way["stop_after"])
     signal.signal(signal.SIGALRM, give_up)
     signal.setitimer(signal.ITIMER_REAL, way["seconds"])
     try:
-        returned = getattr(driver.model, way["method"])(**way["arguments"])
+        returned = getattr(stepper.model, way["method"])(**way["arguments"])
     except _TooLong:
         return {"readings": []}
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
     own = Report().flatten(returned, has_series=True)
-    return {"readings": [{**each, **own} for each in driver.readings()]}
+    return {"readings": [{**each, **own} for each in stepper.readings()]}
 
 
 def _stop_after(model: Any, n_steps: int) -> None:

@@ -10,12 +10,13 @@ from pathlib import Path
 from typing import Any
 
 from ..calling.own_end import can_end_itself
-from ..calling.stepping import Driver, is_boolean, optional
+from ..calling.stepping import Stepper
+from ..calling.stopping import is_boolean
 from ..hooks import before_call, is_from
 from ..libraries import copy
 from ..messages import Response
 from ..protocol import Unusable, Values, is_own_file
-from ..reading.attributes import may_have_results_in_dictionaries
+from ..reading.attributes import may_have_results_in_dictionaries, optional
 from ..reading.collections_log import notes_of
 from ..reading.collectors import (
     Collector,
@@ -88,48 +89,48 @@ def _is_called_by_the_model() -> bool:
     return is_own_file(nearest)
 
 
-def try_out(driver: Driver, horizon: int) -> Values:
+def try_out(stepper: Stepper, horizon: int) -> Values:
     """Return what the engine's `FirstLook` holds."""
-    running, driver.reads_dictionaries = _kind_of_running(driver.model), True
-    orders = [_Order(each) for each in driver.find_collectors()]
+    running, stepper.reads_dictionaries = _kind_of_running(stepper.model), True
+    orders = [_Order(each) for each in stepper.find_collectors()]
     for order in orders:
         order.watch(orders)
     names: Values = {}
-    while driver.length < min(horizon, MOST_STEPS):
-        names.update(driver.step())
-        running = running or _kind_of_running(driver.model)
+    while stepper.length < min(horizon, MOST_STEPS):
+        names.update(stepper.step())
+        running = running or _kind_of_running(stepper.model)
         for order in orders:
-            order.after_step(driver.length)
-        is_clear = driver.length >= LEAST_STEPS and all(each.is_settled for each in orders)
-        if not orders or is_clear or (running == "boolean" and not driver.model.running):
+            order.after_step(stepper.length)
+        is_clear = stepper.length >= LEAST_STEPS and all(each.is_settled for each in orders)
+        if not orders or is_clear or (running == "boolean" and not stepper.model.running):
             break
     return {
         "running": running,
-        "can_end": can_end_itself(type(driver.model), _agent_classes(driver.model)),
-        "source": driver.source,
+        "can_end": can_end_itself(type(stepper.model), _agent_classes(stepper.model)),
+        "source": stepper.source,
         "metrics": list(names),
-        "has_dictionaries": driver.falls_back and _has_dictionaries(driver),
+        "has_dictionaries": stepper.falls_back and _has_dictionaries(stepper),
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }
 
 
-def _has_dictionaries(driver: Driver) -> bool:
-    with undisturbed(driver.model):
-        return may_have_results_in_dictionaries(driver.model, driver.parameters)
+def _has_dictionaries(stepper: Stepper) -> bool:
+    with undisturbed(stepper.model):
+        return may_have_results_in_dictionaries(stepper.model, stepper.parameters)
 
 
-def sample_tables(driver: Driver, horizon: int) -> Response:
+def sample_tables(stepper: Stepper, horizon: int) -> Response:
     """Return the tables of the first steps with all their collections, and the number of these steps."""
-    driver.every, end = 1, time.monotonic() + SAMPLE_SECONDS
-    while driver.running and driver.length < min(horizon, LEAST_STEPS):
-        driver.step()
+    stepper.every, end = 1, time.monotonic() + SAMPLE_SECONDS
+    while stepper.running and stepper.length < min(horizon, LEAST_STEPS):
+        stepper.step()
         if time.monotonic() > end:
             break
-    collectors = collectors_of(driver.model).values()
-    n_collected = max((len(notes_of(each)["steps"]) for each in collectors), default=driver.length)
-    keep(driver.report, driver.tables())
-    return {"records": driver.report.records, "length": driver.length, "collections": n_collected}
+    collectors = collectors_of(stepper.model).values()
+    n_collected = max((len(notes_of(each)["steps"]) for each in collectors), default=stepper.length)
+    keep(stepper.report, stepper.tables())
+    return {"records": stepper.report.records, "length": stepper.length, "collections": n_collected}
 
 
 def _agent_classes(model: Any) -> list[type]:

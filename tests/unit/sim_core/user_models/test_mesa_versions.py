@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 from quorumlab.sim_core.user_models.model_process.calling.adapters import Steps
-from quorumlab.sim_core.user_models.model_process.calling.stepping import Driver
+from quorumlab.sim_core.user_models.model_process.calling.stepping import Stepper
 from quorumlab.sim_core.user_models.model_process.protocol import Unusable
 from quorumlab.sim_core.user_models.model_process.reading.collectors import Collector
 from quorumlab.sim_core.user_models.model_process.reading.mesa_names import (
@@ -70,10 +70,10 @@ def test_missing_records_cost_a_warning_if_they_have_reporters(
 ):
     model = SimpleNamespace(log=mesa.DataCollector(**reporters))
     delattr(model.log, missing)
-    driver, of_call = Driver(model, REQUEST), Report()
-    list(driver.tables())
+    stepper, of_call = Stepper(model, REQUEST), Report()
+    list(stepper.tables())
     metrics_of(None, model, [], [], of_call)
-    assert subjects(driver.report, "mesa-name-missing") == expected
+    assert subjects(stepper.report, "mesa-name-missing") == expected
     assert subjects(of_call, "mesa-name-missing") == expected
     collected(model)  # as an exported script does
     assert sum(f"no `{missing}`" in str(each.message) for each in recwarn) == len(expected)
@@ -116,7 +116,7 @@ def test_array_without_names_of_columns_is_refused():
     model = Recording()
     model.recorder.registry["sales"].data = np.ones((2, 2))
     with pytest.raises(Unusable, match=r"data set 'sales' has no `_attributes`.*--python"):
-        Driver(model, REQUEST).step()
+        Stepper(model, REQUEST).step()
 
 
 def test_mesa_whose_model_has_moved_is_refused():
@@ -143,21 +143,21 @@ def test_scenario_without_its_defaults_is_refused():
 @pytest.mark.parametrize(("given", "expected"), [({}, 50), ({"n": 3}, 3)])
 def test_default_scenario_keeps_its_values(given, expected):
     town = type("Town", (Scenario,), {"_scenario_defaults": {"n": 3, "size": 2}})
-    driver = Steps(model_with(town(n=50, size=2))).start(given, REQUEST)
-    assert driver.model.scenario.n == expected
+    stepper = Steps(model_with(town(n=50, size=2))).start(given, REQUEST)
+    assert stepper.model.scenario.n == expected
 
 
 def test_data_set_that_was_never_due_has_only_the_last_state():
-    driver = Driver(Recording(start_time=10), REQUEST)
+    stepper = Stepper(Recording(start_time=10), REQUEST)
     for _ in range(3):
-        driver.step()
-    assert dict(driver.tables())["sales"].columns == {"step": [3], "sold": [7], "time": [3]}
+        stepper.step()
+    assert dict(stepper.tables())["sales"].columns == {"step": [3], "sold": [7], "time": [3]}
 
 
 def test_data_sets_without_final_metrics_are_named():
     model = Recording(enabled=False, end_time=2)
     model.other = Recorder("stock")
-    driver = Driver(model, REQUEST)
-    driver.final()
-    assert subjects(driver.report, "data-set-ended") == ["sales"]
-    assert subjects(driver.report, "second-recorder") == ["stock"]
+    stepper = Stepper(model, REQUEST)
+    stepper.final()
+    assert subjects(stepper.report, "data-set-ended") == ["sales"]
+    assert subjects(stepper.report, "second-recorder") == ["stock"]
