@@ -1,4 +1,17 @@
-"""Find the model's sets and dicts that pickle accepts, but that would behave differently later."""
+"""Find the model's sets and dicts that pickle accepts, but that would behave differently later.
+
+The steps that check a restored run may never touch such a container, and the run would then go
+wrong unnoticed. So two kinds are obstacles when the snapshot is taken:
+
+- A set whose order would change. Pickle builds a set anew from its items, but the order of a set
+  also depends on what was added and removed before. A set that had the numbers up to 99 and has
+  kept only 1 and 8 lists 1 first, while its copy lists 8 first.
+- A set or dict with keys from `id()`. The restored objects have other addresses.
+
+A set of objects that are hashed by their address, such as agents, is no obstacle. Its order differs
+from process to process anyway, and many models never use that order. If a restored run does take
+other steps, `sets_by_address` names such sets as the likely cause.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +40,7 @@ def expect_restorable(values: Iterable[Any], addresses: Collection[int]) -> None
     for each in _containers(values):
         if isinstance(each, (*SETS, dict)):
             first = next(iter(each), None)
+            # An integer that is the address of a saved object has come from id().
             if type(first) is int and first in addresses:
                 raise keyed_by_address(each)
             if isinstance(each, SETS) and not _is_by_address(first) and not _keeps_order(each):

@@ -1,4 +1,19 @@
-"""A model's state outside its object: in its modules, classes and functions."""
+"""Save a model's state outside its object: in its modules, classes and functions.
+
+Pickle saves a class or a function by its name alone. A restored model would therefore find what the
+import has left there, and not what the steps have made of it:
+
+    class Wolf:
+        born = 0                # each new wolf adds 1
+
+`variables` collects such values by their *route*, here `("wolves", "Wolf", "born")`. It takes the
+variables of the model's own modules and classes, and the defaults, attributes and enclosed
+variables of their functions. Of libraries, it takes only Mesa's counters, which number agents and
+events.
+
+The values go into the same pickle as the model. So a list that both the model and a module refer to
+is still one list afterwards. `set_variables` follows each route and assigns the restored value.
+"""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ def reduce_closed_file(file: Any) -> Any:
 
 
 def other_threads_run() -> bool:
-    """Return whether the model has threads. A fork has none, so ask before it."""
+    """Return whether the model has threads. Ask before a fork, which would have none."""
     return "threading" in sys.modules and sys.modules["threading"].active_count() > 1
 
 

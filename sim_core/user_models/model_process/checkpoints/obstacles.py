@@ -1,4 +1,12 @@
-"""What prevents a checkpoint: where the model holds it, and what the user can do about it."""
+"""Tell the user what prevents a checkpoint, where the model holds it, and what to do about it.
+
+Pickle's own error, such as "cannot pickle 'generator' object", does not say which of a model's many
+objects is meant. So any module of this package raises an `Obstacle` with the object and a remedy.
+Only then does `walk` search the model and its modules' variables for that object, breadth first,
+which gives the shortest path to it. The run goes on, with a warning that ends like this:
+
+    a checkpoint cannot hold a generator (Market.buyers[3].plan)
+"""
 
 from __future__ import annotations
 
@@ -63,6 +71,7 @@ def walk(roots: Iterable[Named]) -> Iterator[Named]:
         path, value = pending.popleft()
         if id(value) in seen or type(value) in (int, float, str):
             continue
+        # The value is kept alive, or a later object could get its address.
         seen[id(value)] = value
         if len(path) > MAX_PATH:
             path = f"{path[: MAX_PATH // 2]}...{path[-MAX_PATH // 2 :]}"

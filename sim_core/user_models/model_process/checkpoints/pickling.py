@@ -1,7 +1,30 @@
 """Pickle a running model so that the copy behaves like the original.
 
-Beyond `pickle`, this keeps lambdas, local classes, weak references and views of arrays. cloudpickle
-would give a lambda its own copy of global and enclosed variables, which changes results.
+Plain `pickle` refuses much of what models hold, and silently changes some of the rest. `_Pickler`
+therefore has its own ways to save these things:
+
+- Lambdas, inner functions and local classes. A function keeps its module's variables, and shares
+  its enclosed variables as before. cloudpickle would give a lambda its own copy of both, which
+  changes results.
+- Weak references, views of arrays and dicts, closed files and free locks (`idle_objects`), and
+  indexes of Rtree (`spatial_index`).
+- Objects of which a process has only one, such as the generator behind `random.random`. They are
+  saved by name.
+- *Plain* objects: those of Mesa and of the model that are no more than their attributes.
+
+A plain object is first written as a *blank*, and its attributes follow later. Take a grid of 100 by
+100 cells in which each cell refers to its neighbours. Plain pickle would follow these references
+depth first, and exceed the limit of recursion. Here, each round fills the blanks of the round
+before.
+
+The contents of large arrays are written after the pickle and read straight into the new arrays, so
+that neither saving nor loading needs a second copy of them in memory.
+
+A stored pickle names modules, classes and functions of this package, such as
+`quorumlab_worker.checkpoints.pickling._blank` and the classes in `reading`. It also holds the
+attributes of those classes, and of the stepper, by name. So these names are a stored format. If a
+module moves, `_todays_name` must lead to its new place. A new attribute needs a default for
+checkpoints that lack it. The stepper's class is not named, because only its attributes are saved.
 """
 
 from __future__ import annotations
@@ -80,13 +103,18 @@ class _Unpickler(pickle.Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(_todays_name(module), name)
+        # A module is saved as a call with its name, which may be an earlier release's too.
         if found is importlib.import_module:
             return lambda saved, *more: found(_todays_name(saved), *more)
         return partial(found, self._file) if found is _read_array else found
 
 
 def _todays_name(module: str) -> str:
-    """Until 0.4.0, the worker's modules were in no folders."""
+    """Return the present name of a module that a pickle names.
+
+    Up to 0.4.0, this package had no folders: `quorumlab_worker.report` is now
+    `quorumlab_worker.reading.report`.
+    """
     package, _, own = module.partition(".")
     folders = (f for f in FOLDERS if os.access(f"{PACKAGE_FOLDER}/{f}/{own}.py", os.F_OK))
     return ".".join([package, *folders, own]) if package == "quorumlab_worker" else module
@@ -108,10 +136,10 @@ class _Pickler(pickle.Pickler):
     def __init__(self, file: Any, own_modules: Collection[str], *, has_threads: bool) -> None:
         super().__init__(file, protocol=5)
         self.arrays: list[Any] = []
-        """Those whose content is not in the pickle."""
+        """The arrays whose contents are written after the pickle."""
         self._raw_bytes = 0
         self.latest: Any = None
-        """The object whose turn it is, and so the one that an error is about."""
+        """The object that is being saved, and so the one that an error is about."""
         self.addresses: set[int] = set()
         self.held: list[Any] = []
         """The attributes of the model's own objects."""

@@ -1,4 +1,19 @@
-"""Let the paths in a saved state lead into the present copy of the project, also on another host."""
+"""Let the paths in a saved state lead into the present copy of the project.
+
+Each model's process works in a private copy with a name of its own. A model that keeps an absolute
+path, as in `self.out = Path("out.csv").resolve()`, would be restored with a path into a copy that
+is gone. So a checkpoint records the `place` where it was taken, and the paths are corrected in the
+bytes of the pickle, wherever in the model they are. There are two cases:
+
+- The copies are in the same parent folder. Only the copy's name differs, and all such names have
+  one length. `Relocated` replaces the name while the pickle is read.
+- The parent folder differs, as it may on another host. The paths then change their length, so
+  `_rewrite` writes a new pickle with new lengths for its texts. Binary data cannot change its
+  length, so a path within it can make the checkpoint unusable.
+
+If the project itself has moved and the state holds paths into the copy, the run starts over. One
+fixed path for all copies would avoid all this, but needs a folder that every host allows.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +33,7 @@ from ..protocol import Unusable, Values
 from .state_file import PIECE_BYTES
 
 OPCODES: dict[type, bytes] = {str: b"\x8d", bytes: b"\x8e", bytearray: b"\x96"}
-"""Those of pickle that are followed by a length of eight bytes."""
+"""The opcodes of pickle that are followed by a length of eight bytes."""
 
 
 def place() -> dict[str, str]:
@@ -49,7 +64,10 @@ def relocated(file: IO[bytes], then: Values, now: Values) -> Iterator[IO[bytes]]
 
 
 def _rewrite(source: IO[bytes], target: IO[bytes], old: bytes, new: bytes) -> None:
-    """Copy a pickle with another folder in its texts. Its frames would get wrong lengths, and go."""
+    """Copy a pickle with another folder in its texts.
+
+    The marks of its frames are left out, because their lengths would be wrong. They are optional.
+    """
     name, done = old.rpartition(b"/")[2], 0
     for opcode, value, start in pickletools.genops(source):
         content = value.encode("utf-8", "surrogatepass") if isinstance(value, str) else value

@@ -1,10 +1,27 @@
-"""Run a model's steps with checkpoints, or from one.
+"""The loop that steps a model, takes its checkpoints, and resumes from one.
 
-The checkpoint of a step is a snapshot from a few steps earlier, and evidence of the steps since.
-A resumed run must repeat them exactly. So nothing is simulated beyond a checkpoint to make it.
+The package's docstring has the terms and the whole story. `run_steps` does this:
 
-A run with an intervention also takes a checkpoint at that step, before the change. Other runs resume from
-it, and make their own change.
+1. If the request has a checkpoint, `_resume` restores the snapshot and repeats the recorded steps.
+2. Before each step, `Schedule` says whether a checkpoint is due within `CHECKED_STEPS`. If so,
+   `_take_snapshot` pickles the state now, and the loop keeps the bytes.
+3. From then on, the loop keeps the `_evidence` of each step.
+4. At the step that is due, it sends the checkpoint: a line of JSON with the evidence and the place
+   of the private copy, and then the snapshot. If the model stops before, the snapshot is dropped.
+
+With a checkpoint every 50 steps, the snapshot for step 50 is taken after step 47:
+
+>>> schedule = Schedule(every=50, horizon=200, now=0.0)
+>>> schedule.checkpoint_after(46, now=0.0), schedule.checkpoint_after(47, now=0.0)
+(None, 50)
+
+Why is the snapshot older than its checkpoint? A restored model can be checked only against steps
+that the original has taken after the snapshot. This way, those are steps that the run needs anyway,
+and nothing is simulated beyond a checkpoint to make it.
+
+A run with an intervention also takes a checkpoint at the step of the intervention, before the
+change. Other runs resume from that checkpoint and make their own change. With the default settings,
+it is left out if saving and loading would take longer than simulating the warm-up again.
 """
 
 from __future__ import annotations
@@ -49,7 +66,7 @@ FIRST_SECONDS = 10.0
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
 AHEAD_SECONDS = 0.5
-"""How long a model may go on while the engine has not taken its checkpoints."""
+"""How long a model may go on while quorumlab has not taken its checkpoints."""
 IN_FILE = b""
 """Stands for a snapshot that is too large for a response."""
 SLIGHT_SECONDS = 0.3
@@ -62,7 +79,7 @@ NOT_WORTH_IT = doubt(
 STEPPER = "driver"
 """The key of the stepper's attributes in a state. The checkpoints of all releases have this text."""
 OF_THE_STEPPER = ("length", "report", "members", "changed")
-"""What is kept beside the bytes of a model that saves itself."""
+"""The stepper's attributes that are kept beside the bytes of a model that saves itself."""
 MAX_NAMED_SETS = 3
 SAVED, FAILED, WARNED = range(3)
 """Exit codes of the process that takes a snapshot."""
@@ -94,7 +111,7 @@ class Schedule:
         return end if now >= self._due or (end == self.horizon and is_long) else None
 
     def taken(self, began: float, now: float) -> None:
-        """Note the time of a snapshot."""
+        """Note how long a snapshot has taken, which decides when the next one is due."""
         self._cost = now - began
         self._due = now + max(FIRST_SECONDS, self._cost / TIME_SHARE)
 
@@ -122,6 +139,7 @@ def run_steps(
             used = _processor_seconds()
             taken = _take_snapshot(stepper, module, request)
             cost = 2 * (_processor_seconds() - used)  # loading takes about as long
+            # Only the default settings weigh a warm-up's checkpoint against its cost.
             is_weighed = due == warm_up_end and request["weighs_warm_up"] and not request["resume"]
             if not isinstance(taken, bytes):
                 state_file.discard()
@@ -190,7 +208,10 @@ def _take_snapshot(stepper: Stepper, module: str, request: Request) -> bytes | V
 
 
 def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
-    """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower."""
+    """Take a snapshot in a child process, so that the running model is not touched.
+
+    Pickling reads the `__dict__` of each object, and in Python an object stays slower after that.
+    """
     reading, writing = os.pipe()
     generators = generator_states()
     child = os.fork()
@@ -279,6 +300,7 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
             # The model's own save() may leave out an attribute that it takes for a constant.
             change.make(stepper)
     if snapshot == IN_FILE:
+        # A large state and the newly constructed model may not fit into memory together.
         if not _saves_itself(stepper.model):
             _release_model(stepper)
         file = state_file.open_unnoticed(checkpoint["file"], "rb")
@@ -346,12 +368,16 @@ def _saves_itself(model: Any) -> bool:
         (state,) = inspect.signature(model.load).bind(b"").arguments
     except (AttributeError, TypeError, ValueError):
         return False
+    # A method such as `load(path)` reads a file, and a class method makes a new model.
     takes_file = "path" in state or "file" in state
     return getattr(model.load, "__self__", None) is model and not takes_file
 
 
 def _evidence(model: Any, metrics: Values) -> str:
-    """Return a hash of a step's metrics, and of the generators, which show what metrics do not yet."""
+    """Return a hash of a step's metrics and of the states of the generators.
+
+    A run that has gone astray often draws differently before its metrics differ.
+    """
     held = list(getattr(model, "__dict__", {}).values())
     states = [repr(each.getstate()) for each in held if type(each) is random.Random]
     states += [

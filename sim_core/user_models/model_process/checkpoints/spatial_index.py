@@ -1,7 +1,18 @@
-"""Save an index of Rtree, which pickle would bring back empty.
+"""Save an index of Rtree, which pickle would bring back empty. Mesa-Geo keeps its agents in one.
 
-The order of a query's results depends on the shape of the tree, and that on every insertion and
-deletion so far. Rtree cannot export the shape, so the changes are noted and then made again.
+Inserting the present entries into a new index is not enough. The order of a query's results depends
+on the shape of the tree, and the shape depends on every insertion and deletion so far. A model that
+takes the first neighbour would then take another one. Rtree cannot export the shape, so the changes
+are noted and made again:
+
+1. Before the model is imported, `watch_indexes` wraps the methods that change an index. From then
+   on, each index has a `History`.
+2. A snapshot holds that history in place of the compiled tree (`SavedIndexes`).
+3. When the snapshot is loaded, `_rebuilt` repeats the history in a new index, and checks that a
+   query finds the same ids in the same order.
+
+For example, after inserting 1, 2 and 3 and deleting 2, the snapshot holds these four changes, and
+not the two entries. An index whose history exceeds `MAX_HISTORY_BYTES` is an obstacle.
 """
 
 from __future__ import annotations
@@ -27,7 +38,7 @@ Objects = dict[int, Any]
 """Objects by the address that they had when they were saved."""
 MODULE = "rtree.index"
 MAX_HISTORY_BYTES = 2**26
-"""Of one index. A change in two dimensions takes 47 bytes, and those of its object."""
+"""The limit of one index's history. A change in two dimensions takes 47 bytes, and those of its object."""
 LOAD, INSERT, DELETE = range(3)
 HEAD = struct.Struct("<BqHI")
 """A change begins with its kind, the id, the number of coordinates and the size of the object."""
@@ -68,7 +79,7 @@ class History:
 
 
 _HISTORIES: WeakKeyDictionary[Any, History] = WeakKeyDictionary()
-"""By the handle of the index."""
+"""The history of each index, by the handle of its compiled tree."""
 _IS_RESTORING = ContextVar("is_restoring", default=False)
 
 

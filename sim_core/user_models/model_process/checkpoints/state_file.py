@@ -1,6 +1,15 @@
-"""Hand a model's state to the engine: a small one in a response, a large one in a file.
+"""Hand a model's state to quorumlab: a small one in a response, and a large one in a file.
 
-The file is not compressed, because the engine does that faster than the standard library.
+A response is one line of JSON, which both processes hold in memory. So `StateWriter` turns to a
+file once a state exceeds `MAX_SMALL_BYTES`. That file is not compressed, because quorumlab does
+that faster than the standard library. Its size after compression is only estimated here.
+
+The file also holds the model back, which could otherwise be many checkpoints ahead of what is
+stored. The model's process waits until quorumlab has taken the file away:
+
+- After a large state, the response names the `file` (`handed_over`).
+- After a small state, the response may name an empty file as its `gate` (`awaited`). That happens
+  at most every `snapshots.AHEAD_SECONDS`, so that a quick model seldom waits.
 """
 
 from __future__ import annotations
@@ -20,7 +29,8 @@ from .written import BYTECODE
 
 MAX_SMALL_BYTES = 2**22
 MAX_BYTES = 2**30
-"""Limit of a compressed state. It is estimated, and the ledger can count twice as far."""
+"""The limit of a state after compression. That size is estimated, so the limit is half of what the
+ledger can count."""
 PIECE_BYTES, SAMPLE_BYTES = 2**20, 2**11
 POLL_SECONDS = 0.005
 
@@ -79,7 +89,7 @@ def _estimate(view: memoryview) -> int:
 
 
 def handed_over(response: Response) -> Iterator[Response]:
-    """Yield a checkpoint's response with the file, and wait until the engine has taken that away.
+    """Yield a checkpoint's response with the file, and wait until quorumlab has taken the file away.
 
     So a quick model cannot fill the disk, and does not run while its checkpoint is being proved.
     """
@@ -88,7 +98,10 @@ def handed_over(response: Response) -> Iterator[Response]:
 
 
 def awaited(response: Response) -> Iterator[Response]:
-    """Yield a small checkpoint, and wait until the engine has passed it on. A kill then loses no more."""
+    """Yield a small checkpoint, and wait until quorumlab has passed it on.
+
+    A kill then loses only the steps after this checkpoint.
+    """
     open_unnoticed(_path(), "wb").close()
     yield response | {"gate": str(_path())}
     _await_removal()

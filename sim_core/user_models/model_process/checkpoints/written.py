@@ -1,4 +1,13 @@
-"""Save and restore what a run has done to its private copy of the project, for a checkpoint."""
+"""Save and restore what a run has done to its private copy of the project.
+
+A resumed run starts in a fresh copy. If the model appends a row to `log.csv` in each step, the rows
+of the earlier steps must be put back, or the delivered file would lack them.
+
+Before a run, quorumlab writes the *stamp* of each entry of the copy to `stamps.json`: its mode,
+inode, size and times (`versions/checkout.py`). A snapshot holds every entry whose stamp differs
+now, with its whole content. Unlike the record in `opened`, stamps also show what compiled code and
+other programs have written.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +52,11 @@ def restore(changes: Changes) -> None:
         Unusable: a path leads through a link.
     """
     with opened.unnoticed():
+        # What the constructor has made is removed, unless the saved state has it too.
         made = {path: (0, None) for path, _ in _changed()}
         for name, (mode, content) in sorted({**made, **changes}.items()):
             path = Path(name)
+            # Writing through a link could change a file outside the private copy.
             if os.path.realpath(path.parent) != str(path.parent):
                 if mode:
                     raise Unusable(f"{path.name} is behind a link now")
@@ -71,7 +82,7 @@ def _put(path: Path, mode: int, content: Any) -> None:
 
 
 def _changed() -> Iterator[tuple[str, int]]:
-    """Yield the path and mode of each entry that is not as the engine has placed it."""
+    """Yield the path and mode of each entry that is not as quorumlab has placed it."""
     top = copy()["top"]
     stamps = json.loads(Path(top, BYTECODE, "stamps.json").read_bytes())
     pending = [top]
@@ -83,6 +94,7 @@ def _changed() -> Iterator[tuple[str, int]]:
             now = _stamp(path)
             if stat.S_ISDIR(now[0]):
                 pending.append(path)
+            # A folder's times change with its entries, so only its mode counts.
             if now != was and not (was and stat.S_ISDIR(was[0]) and now[0] == was[0]):
                 yield path, now[0]
 
