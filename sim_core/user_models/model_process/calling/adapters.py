@@ -1,4 +1,20 @@
-"""One adapter for each kind of Python model: what parameters it takes, and how it is started."""
+"""One adapter for each kind of Python model: what parameters it takes, and how it is started.
+
+The binding's `kind` chooses the adapter (`adapter_for`). By hand, each would be:
+
+    function    Function    result = simulate(beds=12)
+    hydra       HydraApp    python app.py beds=12
+    method      Method      result = Ward(beds=12).run(days=30)
+    steps       Steps       model = Ward(beds=12), and then model.step() again and again
+    agentpy     AgentPy     model = Ward({"beds": 12, "steps": 30}), stepped as its run() does
+
+`signature` describes the parameters before any run. `start` begins a run, and returns `Finished`
+with the result of the call, or a `Stepper` that has not taken a step yet.
+
+Calls go through a function `make`. Usually that is `make_object`, which simply makes the call.
+`spelling.Speller.make` writes the call down as source code instead, so the plain script of a run
+constructs the model with the same arguments as the run itself.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,21 @@
-"""Describe a model's parameters, and turn the user's JSON values into its arguments."""
+"""Describe a model's parameters, and turn the user's JSON values into its arguments.
+
+Parameters arrive as JSON, which has no tuples, enums, dates, paths, objects or integer keys. The
+model must still get what its author would pass. So `converted` takes the type from the parameter's
+default, or else from its annotation:
+
+    def simulate(size=(9, 9), rates={1: 0.2, 2: 0.5}, ward=Ward(beds=10, nurses=3)): ...
+
+    "size": [20, 20]        gives  (20, 20)
+    "rates": {"2": 0.9}     gives  {1: 0.2, 2: 0.9}
+    "ward": {"beds": 12}    gives  Ward(beds=12, nurses=3)
+
+A dictionary is merged into its default, and an object keeps the default's other values, so that a
+sweep of one value changes only that value. If neither default nor annotation shows the class of an
+argument, the user names it in the setting `classes`.
+
+`describe` goes the other way, and tells quorumlab which parameters there are.
+"""
 
 from __future__ import annotations
 

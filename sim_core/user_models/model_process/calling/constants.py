@@ -1,4 +1,16 @@
-"""Find the constants of a script that a run can set, without running it."""
+"""Find the constants of a script that a run can set, without running the script.
+
+A run sets a constant by replacing its value in the source, so each entry says where that value is.
+Constants are looked for at the top level, under `if __name__ == "__main__"`, in `main()`, and in
+the bodies of classes. Replacing a value has no effect if the script assigns the name again, and a
+sweep would then silently compare equal runs. So `assignments` finds all other assignments:
+
+    BEDS = 10               can be set
+    stock = 50              can be set, as an initial value (`is_updated`),
+    stock -= 1                  because this line only updates it
+    RATE = 0.1              has a `conflict`,
+    RATE = 0.2                  because this line replaces it
+"""
 
 from __future__ import annotations
 

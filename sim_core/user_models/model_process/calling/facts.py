@@ -1,4 +1,4 @@
-"""What can be seen of a function or class without running it. The engine chooses the binding."""
+"""Describe a function or class without running it. quorumlab chooses the binding from this."""
 
 from __future__ import annotations
 

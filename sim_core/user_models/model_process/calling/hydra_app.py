@@ -28,7 +28,7 @@ def describe_app(main: Any) -> Values:
     def keys(config: Any) -> Values:
         return _signature(sys.modules["omegaconf"].OmegaConf.to_container(config))
 
-    # The engine removes this process's own folder, also after a kill.
+    # quorumlab removes this process's own folder, also after a kill.
     with tempfile.TemporaryDirectory(dir=os.environ.get(POSITION)) as folder:
         quiet = ["hydra/job_logging=none", "hydra/hydra_logging=none", "++hydra.job.chdir=false"]
         try:

@@ -1,4 +1,15 @@
-"""Import a model as its author does, and notice what a fork of that import would get wrong."""
+"""Import a model as its author does, and notice what a fork of that import would get wrong.
+
+A path such as `town/model.py` does not say how the file is meant to be imported, so `import_root`
+reads its imports. With `from agents import Wolf` and an `agents.py` beside it, the file is the
+module `model`, and `town/` goes on the import path. With `from .agents import Wolf` or
+`from town.agents import Wolf`, it is `town.model`, and the folder above goes there.
+
+All runs are forks of one import. If the model's top level says `rng = np.random.default_rng()`,
+every run would get the same generator in the same state, and all replicates would be equal.
+`ImportWatch` notices which modules make such a thing. If one of the model's *own* modules does, as
+opposed to a library, each run `forget`s the own modules and imports them again.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Turn a Jupyter notebook into a Python script."""
+"""Turn a Jupyter notebook into a Python script, so that a run needs neither Jupyter nor a kernel.
+
+The code cells are joined in their order. A magic that cannot change a result, such as
+`%matplotlib inline` or `!pip install mesa`, becomes a comment, and `%time f()` becomes `f()`. Any
+other magic, such as `%run other.py`, is refused with the number of its cell: leaving it out could
+silently change the results.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The packages that a command's libraries need. A command loads them in a process that we do not see."""
+"""Find the packages that a command's libraries need.
+
+A command loads them in another process, where we cannot see which ones it has imported.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,29 @@
 """Decide which seed each generator of a run gets, so that no two give the same stream.
 
-The run's seed goes to one place: the model's parameter, or else its first Mesa model, or else
-`random` and `numpy.random`, which make different streams of it. All others get derived seeds.
-Only a seed of `experiment.seeds` that no parameter takes goes to all of them, as it would by hand.
+A run can be repeated only if every generator that the model uses is seeded. Giving all of them the
+run's seed would be simple, but wrong: `random.seed(7)` and Mesa's `random.Random(7)` give the same
+numbers (see `TWINS`), so draws that the author takes for independent would be equal.
+
+So the run's seed goes to one place, its *holder*, where the author would put it by hand:
+
+1. the model's seed parameter, if the binding names one;
+2. or else the first Mesa model that is made without a seed;
+3. or else `random` and `numpy.random`, which make different streams of one seed.
+
+All other global generators get a *derived* seed, a hash of the run's seed and the generator's name
+(`generators.derived_seed`). For example, a run with the seed 1 calls `Town(seed=1)`, after
+`random.seed(1847178260)` and `numpy.random.seed(1202257166)`.
+
+Whether a function builds a Mesa model is known only when it does so. The global generators
+therefore start as the holder, and pass the seed on to a Mesa model only if nothing has drawn from
+them yet. A library that is imported during the run is seeded right after its import.
+
+With *shared* seeding, all generators do get the run's seed, and a warning says if the model draws
+from twins. That is for runs from before 0.3.0, and for a seed of `experiment.seeds` that no
+parameter takes.
+
+A generator that the model makes without a seed, as with `default_rng()`, stays unseeded. If
+quorumlab seeded it, the author could not repeat the run without quorumlab.
 """
 
 from __future__ import annotations
@@ -28,7 +49,8 @@ MESA = "Mesa's model.random"
 TWINS = (("random", MESA), ("numpy.random", "numba", "torch"))
 """Generators that make the same stream of one seed."""
 FIRST_SEED = 2_718_281_828
-"""Seed of the import that describes a model. Models set small ones themselves."""
+"""The seed of the import that describes a model. It is large, so that it differs from the small seeds
+that models set themselves."""
 SEED_TYPES = {
     "numpy": ("numpy.random", "default_rng"),
     "random_state": ("numpy.random", "RandomState"),
@@ -139,6 +161,7 @@ class Seeds:
             self.of_mesa = (
                 derived_seed(self._seed, "mesa") if self.of_mesa is None else self.of_mesa
             )
+            # Each further model of the run gets a stream of its own.
             return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311
         if self._holder == "globals" and not self._is_shared and self._are_globals_unused():
             self._holder = "mesa"

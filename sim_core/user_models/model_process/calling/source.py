@@ -1,4 +1,4 @@
-"""The names that a model's code uses. No signature has them."""
+"""Find the names that a model's source code uses, which no signature shows."""
 
 from __future__ import annotations
 

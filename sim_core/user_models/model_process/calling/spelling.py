@@ -1,4 +1,14 @@
-"""Write a model's arguments as Python, for the script that repeats a run."""
+"""Write a model's arguments as Python source, for the plain script that repeats a run.
+
+That script imports nothing of quorumlab, so it cannot convert JSON into arguments as `arguments`
+does. An adapter is therefore run with `Speller.make`, which returns the `Code` of each call and
+does not make it. The result may be `Town(size=(20, 20), ward=Ward(beds=12), seed=7)`, with the
+imports of `Town` and `Ward`.
+
+A value is written as a literal or by its name if possible. Other objects are reached through a
+variable of the model's module or through a default, or are built as a data class. The last resort
+is a pickle within the script.
+"""
 
 from __future__ import annotations
 

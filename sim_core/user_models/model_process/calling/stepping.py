@@ -1,4 +1,30 @@
-"""Advance a model step by step, as its library does."""
+"""Advance a model step by step, as its library does, and read its metrics after each step.
+
+A `Stepper` holds a constructed model and all that has been read from it. The loop is not here but
+in `checkpoints/snapshots.py`, and comes down to this:
+
+    while stepper.length < horizon and stepper.running:
+        metrics = stepper.step()
+    results, tables = stepper.final(), stepper.tables()
+
+One step is `run_for(1)` if the model has a simulator or is of a Mesa with that method, so that
+scheduled events take place. Otherwise it is the model's `step()`.
+
+The metrics come from the first of these sources that the model has:
+
+1. its method `metrics()`;
+2. its DataCollectors (`reading/collectors.py`);
+3. a dictionary in its attribute `metrics`, or else one that `step()` returns;
+4. its DataRecorder (`reading/recorders.py`);
+5. its public attributes that are numbers (`reading/attributes.py`).
+
+The attributes that the user names in `collect.attributes` are added to any of the first four, and
+take the place of the fifth. For example, a Mesa model with the model reporter `Gini` and the agent
+reporter `wealth` has the metrics `Gini`, `wealth.mean`, `wealth.min` and `wealth.max`.
+
+A checkpoint holds a stepper's attributes by name, and a resumed run puts them into a new stepper.
+So do not rename an attribute: the checkpoints of earlier releases have the present names.
+"""
 
 from __future__ import annotations
 
@@ -97,7 +123,7 @@ class Stepper:
         return wants_to_go_on(self.model, self.stop_when)
 
     def would_go_on(self, horizon: int) -> bool:
-        """Return whether only the horizon has ended the run."""
+        """Return whether the run has ended only because it has reached the horizon."""
         return self.length >= horizon and self.running
 
     def step(self) -> Values:
@@ -186,7 +212,10 @@ class Stepper:
         return {k: v for k, v in earlier.items() if math.isfinite(v) and v != final.get(k, v)}
 
     def tables(self) -> Iterator[tuple[str, Table]]:
-        """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
+        """Yield the tables of the run so far.
+
+        If the model has never used a collector, its table of agents shows their last state.
+        """
         self.members.expect_known(self.report)
         collectors, spares = collectors_of(self.model), Values()
         expect_records(collectors, self.report)
@@ -200,7 +229,7 @@ class Stepper:
             else:
                 collectors[each.name] = unused = copy.copy(each.current)
                 unused.model_vars = each.collector.model_vars
-                notes_of(unused).pop("members", None)  # ours have every step
+                notes_of(unused).pop("members", None)  # `self.members` has every step
         yield from tables_within_limit(
             self.model, collectors, self.members, self.every, self.report
         )

@@ -1,4 +1,11 @@
-"""Decide whether a stepped model has ended its run."""
+"""Decide whether a stepped model has ended its run.
+
+Models say so in many ways: with `running`, with a flag such as `done`, or with what `step()`
+returns. The same names may also mean something else, as `running` may count busy machines. So a run
+follows only the `stop_when` of its binding, such as `not running`, `done` or `never`. If that was
+guessed and the model shows another sign of its end, the run goes on, and a warning names the
+setting to use.
+"""
 
 from __future__ import annotations
 

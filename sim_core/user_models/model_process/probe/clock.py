@@ -125,7 +125,7 @@ def _median(values: list[float]) -> float:
 
 
 def _waited_seconds() -> float:
-    """Only Linux tells."""
+    """Return how long this thread has waited for a processor. Only Linux counts that."""
     with suppress(OSError):
         return int(Path("/proc/thread-self/schedstat").read_bytes().split()[1]) / 1e9
     return 0.0

@@ -1,4 +1,4 @@
-"""The worker's side: start the probe in a plain interpreter, and pass on what it has found."""
+"""Start the probe from the model's process, and pass on what the probe has found."""
 
 from __future__ import annotations
 

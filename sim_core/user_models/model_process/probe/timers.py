@@ -95,6 +95,7 @@ class Timers(Instrument):
         return ast.fix_missing_locations(tree) if len(self._functions) > n_before else None
 
     def _add(self, node: ast.FunctionDef | ast.AsyncFunctionDef, about: Values) -> None:
+        # A `with` block around a `yield` or `await` would also count the time of other code.
         pauses = isinstance(node, ast.AsyncFunctionDef) or _yields(node)
         if not pauses:
             call = ast.parse(f"{TIMER}({len(self._seconds)})", mode="eval").body

@@ -1,4 +1,20 @@
-"""The tables of a model: what its collectors hold, and the attributes of its agents."""
+"""Build the tables of a model: what its collectors hold, and the attributes of its agents.
+
+The table `model` has a row for each collection, with its `step` and the model reporters. The table
+`agents` has a row for each agent and kept step:
+
+    step  agent  agent_type  wealth
+    30    1      Trader      4
+    30    2      Banker      0
+
+Its columns come from agent reporters, from reporters of single classes, and from attributes that
+`collect.attributes` names. Each of these sources gives a `Block` for a step, and the blocks of one
+step are joined by agent.
+
+Tables of agents grow quickly, so by default only their last step is kept. `collect.every=N` keeps
+every Nth and the last. Nobody knows beforehand which step will be the last, so `Members` always
+keeps the newest step, and drops it when the next one comes unless it is an Nth.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +43,7 @@ class Block(NamedTuple):
 
 
 Blocks = dict[Any, list[Block]]
-"""By step."""
+"""The blocks of one table, by step."""
 
 
 def chosen(collections: Sequence[Any], every: int) -> list[Any]:
@@ -54,7 +70,7 @@ class Members:
         self._last_step: Any = None
 
     def note(self, step: Any, found: dict[str, Block], every: int | None) -> None:
-        """Keep a step. The one before it goes, unless it is an Nth."""
+        """Keep a step, and drop the step before it unless that is an Nth."""
         is_new, self._last_step = step != self._last_step, step
         stays = is_new and every is not None and every > 0 and (self._n_noted - 1) % every == 0
         for name, block in found.items():
@@ -79,6 +95,7 @@ class Members:
         last[0] = Block(compact(ids), types, {k: compact(v) for k, v in columns.items()})
         size = 8 * len(ids) + sum(map(estimated_bytes, (ids, types, *columns.values())))
         self._bytes = {**self._bytes, name: self._bytes.get(name, 0) + size}
+        # The limit counts Base64, which takes four bytes for three.
         if self._bytes[name] > MAX_BYTES * 3 // 4:
             self.too_large |= {name}
             del self.tables[name]

@@ -1,4 +1,18 @@
-"""Read metrics from the attributes of a model."""
+"""Read metrics from the attributes of a model.
+
+The user can name attributes in `collect.attributes`, and `named_attributes` follows each dotted
+name:
+
+    bank.rate        an attribute of an attribute, or a key of a dictionary
+    waits.-1         the last item of a list
+    agents.wealth    `agents` has no `wealth`, so each of its *members* is asked
+
+The last form gives the mean, minimum and maximum as metrics, and the members' values as a table.
+
+If a model reports nothing and the user names nothing, its public attributes stand in for metrics,
+apart from its parameters and Mesa's bookkeeping. `all_attributes` reads them once after a call, and
+`step_attributes` after each step.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +92,7 @@ def named_attributes(
 
 
 def _table_name(path: str) -> str:
-    """Before Mesa 3, a model's agents were those of its schedule."""
+    """Return the name of a collection's table. `schedule.agents` of Mesa 2 is `agents` too."""
     return path.removeprefix("schedule.") if f"{path}.".startswith("schedule.agents.") else path
 
 

@@ -1,4 +1,4 @@
-"""The rules for totals and decimal signs, which the worker shares with the readers of `compare`."""
+"""The rules for totals and decimal signs in a model's tables. `compare` uses them too."""
 
 from __future__ import annotations
 

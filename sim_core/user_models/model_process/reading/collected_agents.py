@@ -49,7 +49,10 @@ def _can_change(kind: type) -> bool:
 
 
 def has_changing_cells(rows: Rows) -> bool:
-    """Positions are tuples of numbers, and too common to be copied."""
+    """Return whether a later step could change a cell in place.
+
+    A tuple counts only by its items: positions are tuples of numbers, and too common to be copied.
+    """
     kinds = set(map(type, chain.from_iterable(rows))) - UNCHANGING
     if any(map(_can_change, kinds - {tuple})):
         return True

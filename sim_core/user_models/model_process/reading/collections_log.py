@@ -1,4 +1,20 @@
-"""Note what Mesa's DataCollector does not keep: the step of each collection, and its agents' types and values.
+"""Note what Mesa's DataCollector does not keep about each collection.
+
+The tables of a run are read from the collector when the run ends. By then, three things are lost:
+the step of each row of model reporters, the classes of agents that have died, and the earlier
+contents of lists that agents have changed since. So `watch_collectors` wraps
+`DataCollector.collect`, and takes *notes* after each collection. For example, a model that collects
+in every tenth step has `[10, 20, 30]` as its `steps` after 30 steps.
+
+The notes are a dictionary with these keys:
+
+- `steps`: the step of each collection. `n_rows`: how many rows of model reporters were noted.
+- `types`: the ids and classes of the agents, by step. `last` has the newest ones, so that steps
+  with the same agents share them.
+- `agents`: copies of the values that can change (`collected_agents`).
+- `members`: the attributes of agents that `collect.attributes` names.
+- `counted`: the same notes on agents by a count of our own, for as long as Mesa's clock stands at
+  0. Mesa files agents' rows under its clock, so each collection then replaces the one before.
 
 The notes are an attribute of the collector, so a checkpoint has them too.
 """

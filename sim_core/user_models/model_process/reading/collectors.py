@@ -1,7 +1,23 @@
 """Read Mesa's DataCollectors after a step.
 
-What a model has collected is taken as it is: it may reset its counters next. Only if the binding
-says that it collects before anything else are its reporters read again after the step.
+The metrics of a step should describe the model after that step. But models collect at different
+moments:
+
+    def step(self):                             def step(self):
+        self.agents.shuffle_do("step")              self.datacollector.collect(self)
+        self.datacollector.collect(self)            self.agents.shuffle_do("step")
+
+On the left, the newest collected values are the right ones. On the right, they are one step old.
+Evaluating the reporters after every step would seem to serve both, but a model may reset its
+counters, such as the births of a step, right after it has collected them.
+
+So what a model has collected is taken as it is, unless the binding lists the collector in
+`read_again`. The trial of the model finds out which collectors come first (`trials/trial.py`). If
+the model has not collected in its last step, the reporters are also read once more for the final
+metrics, unless `collect.again=false`.
+
+Reading again must not change the run. `Collector.collect_now` therefore collects into a *spare*
+copy of the collector, and `undisturbed` undoes what the reporters draw or assign to the model.
 """
 
 from __future__ import annotations
@@ -63,6 +79,7 @@ def newest(collector: Any) -> Values:
     for prefix, names, rows in _agent_tables(collector):
         for column, name in enumerate(names, start=len(rows[0]) - len(names) if rows else 0):
             label = f"{prefix}{name}"
+            # A model reporter of the same name keeps that name.
             label = f"agents.{label}" if label in values else label
             is_text = bool(rows) and type(rows[0][column]) is str
             values[label] = summarise([row[column] for row in (rows[:1] if is_text else rows)])
@@ -202,6 +219,7 @@ class Collector:
         spare = copy.copy(self.collector)
         empty = {name: [] for name in spare.model_vars}  # type: ignore[var-annotated]
         vars(spare).update(model_vars=empty, _agent_records={}, _agenttype_records={})
+        # The copy must not add this collection to the original's notes.
         vars(spare).pop(NOTES, None)
         try:
             with undisturbed(self.model), _lists_cut_back(spare):

@@ -1,7 +1,17 @@
-"""Encode the values of a table's column for the engine, with Python's own library alone.
+"""Encode the values of a table's column for quorumlab, with the standard library alone.
 
-A column has a `type`, its length `n`, and buffers in Base64 as Arrow lays them out. `sim_core/runs/records/
-arrow.py` reads it.
+Tables are stored as Parquet, but the model's Python need not have PyArrow, and millions of values
+would be slow as JSON. So a column has a `type`, its length `n`, and buffers of raw values in
+Base64, from which `sim_core/runs/records/arrow.py` makes an array of Arrow.
+
+- Missing values are left out, and `present` then has a byte for each row.
+- Integers are sent in as few bytes as they need (`sent_as`).
+- Each different text is sent once, and the rows hold its number.
+- Lists and records hold further columns, in `items` and `fields`.
+- Values that fit no single type become text, and `kept_tables` warns of that.
+
+>>> Encoder().encode(["wolf", "sheep", "wolf"])
+{'type': 'text', 'texts': ['wolf', 'sheep'], 'sent_as': 'B', 'values': 'AAEA', 'n': 3}
 """
 
 from __future__ import annotations
@@ -40,7 +50,7 @@ OF_LIBRARIES = {
 AS_LISTS = ("Tensor", "MaskedArray", "matrix", "array")
 CONVERTED = (*AS_LISTS, "ndarray", "DataFrame", "datetime64", "timedelta64")
 NUMBERS = {"bool": ("B", bool), "int": ("q", int), "float": ("d", float)}
-"""Each holds the values of those before it."""
+"""The types of numbers, with their type codes in `array`. Each can hold the values of those before it."""
 MICROSECOND = timedelta(microseconds=1)
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 

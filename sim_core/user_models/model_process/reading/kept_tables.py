@@ -11,7 +11,7 @@ from .columns import Encoder, as_text
 from .report import MAX_DEPTH, MAX_NESTED, Report, fields_of
 
 MAX_BYTES = MAX_LINE_BYTES * 3 // 4
-"""Of the tables of a run, in Base64."""
+"""The limit of all tables of a run, in Base64. They must fit into one response."""
 MAX_TABLES, MAX_COLUMNS = 50, 2_000
 SCALARS = (int, float, str, bool, type(None))
 RAGGED = doubt("ragged-table", "The table {subject} is not kept, as its columns differ in length.")
@@ -64,7 +64,7 @@ def _columns_of(value: Any) -> Values | None:
 
 
 def _are_columns_with_text(parts: list[Any]) -> bool:
-    """Lists of numbers alone are kept as series."""
+    """Return whether lists form a table with text. Lists of numbers alone are kept as series."""
     return (
         all(type(part) is list for part in parts)
         and len(set(map(len, parts))) == 1

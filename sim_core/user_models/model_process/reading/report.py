@@ -1,4 +1,14 @@
-"""Turn whatever a model reports into named numbers and series."""
+"""Turn whatever a model reports into named numbers and series.
+
+Each run has one `Report`. `Report.flatten` takes a value apart: dictionaries, data classes, named
+tuples and labelled objects of pandas give dotted names, and a list of records gives a series for
+each field. A value without a name is called `result`. `None` is an undefined number, and a text
+such as "500 ms" is a number with a unit. Anything else is noted in `dropped`, and `Report.done`
+warns of it unless a table has kept it.
+
+A list counts as a series only for a model that runs in one call (`has_series`). The metrics of a
+stepped model are read after every step, and quorumlab makes the series from those.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""Find the results of a model that runs in one call."""
+"""Find the results of a model that runs in one call.
+
+`unpacked` first gives names to the parts of a returned tuple. They come from `collect.names`, or
+else from the source: `return wait, busy` gives `wait` and `busy`.
+
+`metrics_of` then takes the attributes that the user has named, and the numbers in the returned
+value. If there are none, it looks into the returned object, and then into the object whose method
+was called. There it takes `metrics()`, or else the DataCollectors, or else the public attributes.
+So a function that ends with `return model`, and a `run()` that returns nothing, both have results.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,17 @@
-"""Read the columns of a table in text."""
+"""Read the columns of a table in text.
+
+Nothing says how such a table is laid out, so the delimiter, the header and the decimal sign are
+inferred from its cells. There are four readers:
+
+- `csv_columns` reads a CSV file for metrics. Each column is a series. But if the first column has
+  names, as in the rows `wait,2.5` and `busy,0.8`, these name the metrics.
+- `csv_table` reads the same file to keep it as a table, with its texts.
+- `numbers_in` reads a table of numbers at the end of any text, with or without a header.
+- `blank_separated` reads a table as R and pandas print it.
+
+The readers of CSV leave out last rows that sum up the others, such as `Total`. The last value of a
+series is its metric, so the total would otherwise pass for the final value.
+"""
 
 from __future__ import annotations
 

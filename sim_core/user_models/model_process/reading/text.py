@@ -1,4 +1,20 @@
-"""Read results from what a model prints, or from a file that it writes."""
+"""Read results from what a model prints, or from a file that it writes.
+
+Printed text is meant for people, and mixes results with progress and warnings. If the user has set
+`collect.patterns`, only those are used. Otherwise `parse_printed` removes Python's warnings and
+progress bars, and takes the first of these forms that it finds:
+
+1. Named values: a JSON object or dictionary that ends the text, or else lines such as
+   `Mean wait: 2.5 min` and `day=1, ill=3`. A table of numbers at the end is added to them.
+2. Lines that have only names and numbers, such as `hits 58 misses 142`.
+3. A vector of R, or a table with a header (`tables`).
+
+A name that comes several times is a series. A word after a number may be its unit (`units`).
+
+`ResultFile` reads the file of `collect.file`, as JSON, CSV or text by its suffix. It accepts only a
+file that this run has written, so that a file from the user's own earlier run is never taken for
+the result.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""Numbers with units in text, and how units convert. The analysis of results uses this too."""
+"""Numbers with units in text, and how units convert. The analysis of results uses this too.
+
+A program may print `900 ms` in one line and `2 s` in the next. Without their units, the first
+number would seem the larger one. So a number from text is a `Quantity`, a float that remembers its
+unit, and a series is converted to one unit.
+
+Units convert within a *family*, such as time. A spelling may be in several families: `m` is a
+minute beside `s`, and a metre beside `km`. An unknown word, such as `beds`, is a family of its own.
+"""
 
 from __future__ import annotations
 

@@ -1,1 +1,11 @@
-"""The model's side of `user_models.trials`."""
+"""Short runs that show how a model behaves. This is the model's side of `user_models.trials`.
+
+Each is a `task` of a request, and none is stored as a result:
+
+- `trial` takes the first steps, to see what the source does not show: what `running` means, and
+  when the model collects. quorumlab completes the binding from that. It also samples the tables,
+  for the estimate of disk space.
+- `own_way` runs a stepped class by its own `run()`, so that quorumlab can compare the numbers.
+- `intervention` checks that an intervention fits the model, before any run simulates a warm-up.
+- `by_hand` executes the plain script of a run, which must give the same numbers as the run.
+"""

@@ -69,7 +69,7 @@ def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
 
 
 def plain_environment(top: str) -> dict[str, str]:
-    """Return the variables without the worker's own. Ways into the project still lead into its copy."""
+    """Return the environment without this package's hooks. Import paths lead into the copy."""
     given = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     root = f"{copy()['root']}/"
     moved = [each for each in copy().get("moved", ()) if each not in given]

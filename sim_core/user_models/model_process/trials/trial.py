@@ -1,4 +1,21 @@
-"""Take a model's first steps, to see what its `running` is, when it collects, and how much."""
+"""Take a model's first steps, to see what its `running` is, when it collects, and how much.
+
+Whether a model collects before or after its work decides how its metrics are read (see
+`reading/collectors.py`). For each collector, `_Order` reads the reporters before and after a step,
+and compares both readings with what the model has collected in that step:
+
+    before  collected  after
+    10      12         12       "last": the model works, and then collects
+    10      10         12       "first": it collects, and then works
+    10      12         0        "between": it changes the value again, as in resetting a counter
+
+The answer is "mixed" if some reporters were collected after their change and others before it. If
+no reporter changes, the random generators show whether the work came after the collection. Without
+any sign in `MOST_STEPS` steps, the answer is "unknown".
+
+The user has not asked for these steps, so they must leave no trace. `_Guard` ends the trial before
+the model changes a file outside its private copy, or starts a program that might do so.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +51,11 @@ CHANGES = {
 }  # fmt: skip
 """Events, and how many of their first arguments are paths."""
 OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
-"""They act on a link itself."""
+"""The events that act on a link itself, and not on its target."""
 STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
 SAMPLE_SECONDS = 0.1
 LEAST_STEPS, MOST_STEPS = 5, 20
-"""A model with collectors takes the former, and goes on while their values leave the order open."""
+"""A model with collectors takes at least `LEAST_STEPS`, and goes on while it is unclear when it collects."""
 
 
 class _Guard:
@@ -90,7 +107,7 @@ def _is_called_by_the_model() -> bool:
 
 
 def try_out(stepper: Stepper, horizon: int) -> Values:
-    """Return what the engine's `FirstLook` holds."""
+    """Take the first steps, and return the fields of quorumlab's `FirstLook`."""
     running, stepper.reads_dictionaries = _kind_of_running(stepper.model), True
     orders = [_Order(each) for each in stepper.find_collectors()]
     for order in orders:
@@ -175,7 +192,7 @@ class _Order:
 
     @property
     def timing(self) -> str:
-        """When the model collects, as `FirstLook.collects` of the engine says it."""
+        """When the model collects, in the words that this module's docstring explains."""
         if self.changed_later:
             return "between"
         early = "mixed" if self._follows_a_change else "first"
