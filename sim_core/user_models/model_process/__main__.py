@@ -1,4 +1,12 @@
-"""Start the worker: `python __main__.py MODEL`. Any Python must be able to read this file, to refuse itself."""
+"""Start a model's process: `python __main__.py MODEL`.
+
+This folder is loaded as a package of its own, `quorumlab_worker`, because the user's Python may
+have no quorumlab, or another release of it. The name is not that of the folder, and this process is
+not what the rest of the project calls a worker. But the name must stay: the checkpoints of all
+releases are pickles that refer to classes such as `quorumlab_worker.reading.report.Report`.
+
+Any version of Python must be able to read this file, so that one that is too old can say so.
+"""
 
 import sys
 

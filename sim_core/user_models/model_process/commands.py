@@ -1,4 +1,14 @@
-"""Models in any language: shell commands, and programs that answer requests themselves."""
+"""Models in any language: shell commands, and programs that answer requests themselves.
+
+A `Command` has its parameters in braces, as in `Rscript sim.R {beds} {seed}`. It is started for
+each run, and its results are what it prints or writes to a file (`reading/text.py`).
+
+A `Program` reads a request as a line of JSON, and prints lines of JSON with its metrics and
+checkpoints (`program_lines`). It may stay alive for the next run, which saves a slow start. The
+trial of the model tells the two apart: see `Program.answers`.
+
+Neither runs in a fork of the server, and both must seed their generators themselves.
+"""
 
 from __future__ import annotations
 
@@ -205,6 +215,8 @@ class Program:
                 return True
         line = process.stdout.readline(MAX_LINE_BYTES)
         if not line:
+            # It has ended without a word. If it has read the request and failed, it is a broken
+            # program.
             return has_read() and process.wait() != 0
         answer = _answer_in(line)
         return answer is not None and (has_read() or "done" in answer)
@@ -292,7 +304,7 @@ def _passed_on(line: Line, request: Request, report: Report) -> Iterator[Respons
 
 
 def _responses(line: bytes, steps: int, report: Report) -> list[Response]:
-    """Return a program's line as responses of the worker. It may have metrics and a checkpoint."""
+    """Return a program's line as responses to quorumlab. The line may have metrics and a checkpoint."""
     if (found := _answer_in(line)) is None:
         shown = line[:200].decode(errors="replace").strip()
         raise Unusable(

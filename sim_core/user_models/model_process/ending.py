@@ -1,4 +1,16 @@
-"""End a run as its own program would end: with its files complete."""
+"""End a run as the model's own program would end: with its files complete.
+
+Many models never close their files, and rely on Python's shutdown to write the rest. That shutdown
+can take longer than a quick run, so a run's fork leaves with `os._exit` where it can. Before that,
+`server.answer_and_exit` does the parts of the shutdown that a model may rely on:
+
+1. It waits for the model's threads, for `THREAD_SECONDS` at most.
+2. It runs the exit handlers, flushes Python's open files, and frees the model's objects.
+3. It looks whether the run has left a file open for writing. Compiled code may still hold data for
+   such a file, so only then does the full shutdown take place.
+
+For example, `log = open("log.csv", "w")` without `close()` gives a complete file.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +35,10 @@ THREAD_STOPPED = doubt(
 )
 BUFFERED = frozenset((io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom))
 Files = set[tuple[int, int]]
-"""The descriptor and inode of each."""
+"""Open files, each as its descriptor and its inode."""
 
 _frozen: list[weakref.ref[Any]] = []
-"""Files that the collector no longer lists."""
+"""The open files among the frozen objects, which the garbage collector no longer lists."""
 
 
 def freeze_objects() -> None:

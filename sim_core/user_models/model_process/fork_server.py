@@ -12,7 +12,7 @@ The order of events:
    the server never holds a password that it could pass to a later child.
 4. When the child has ended, the server writes `code 0`, since only a parent can know that.
 
-`sim_core.machine.forked` is the client. This module lies here because a model's process can import
+`system/machine/forked.py` is the client. This module lies here because a model's process can import
 nothing else of quorumlab. It uses `_socket`, as `socket` would import modules such as `selectors`,
 whose names a user's files may have.
 """

@@ -1,4 +1,24 @@
-"""Find what an import has left behind that a fork would lose, or share with other runs."""
+"""Find what an import has left behind that a fork would lose, or share with other runs.
+
+A run in a fork must give what the model gives in a new interpreter. But a fork is no full copy of a
+process. It has only the thread that forked, and it shares sockets and file locks with its parent
+and with all other forks. Libraries for GPUs do not survive it at all.
+
+So after the model's import, `obstacle_to_fork` looks for these four things. Its answer goes into
+the description, and if there is an obstacle, quorumlab gives each run a new interpreter
+(`user_models/isolation.py`). For example, a model that connects to a database server at its top
+level gets the answer "its import opens a socket".
+
+Threads count only if they are still there after a trial fork. OpenBLAS ends its own threads before
+a fork, and every model with NumPy would otherwise lose the quick start.
+
+Locks and the threads of compiled code can be seen only in `/proc`. On a system without it, such as
+macOS, the description says `is_fork_unchecked`, and quorumlab compares a short run in a fork with
+the same run in a new interpreter.
+
+State that the model's own modules make at their import, such as a random generator, is no obstacle:
+the fork imports these modules again. See `calling/loading.py`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The global random generators of libraries: how to seed, save and restore each."""
+"""The global random generators of libraries: how to seed, save and restore each.
+
+These generators live in their libraries and not in the model, so neither a parameter nor a pickle
+of the model reaches them. `calling/seeds.py` decides which seed each one gets, and a checkpoint
+saves their states. To support another library, add it to `GENERATORS` and `MARKS`.
+"""
 
 from __future__ import annotations
 

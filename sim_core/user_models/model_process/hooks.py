@@ -1,4 +1,9 @@
-"""Act on libraries that the model may import, without importing them."""
+"""Act on libraries that the model may import, without importing them.
+
+The user's Python may lack a library, and importing one that the model does not use would cost time.
+So `when_imported("numpy.random", action)` waits until the model imports the library, and calls
+`action` before that import returns.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The copy of the project that the worker runs in, and the versions of the libraries around it."""
+"""Describe the surroundings of a model's process: its private copy, and its libraries.
+
+The copy mirrors absolute paths below a folder `top`: the project `/home/ada/town` is at
+`TOP/home/ada/town`. quorumlab passes both paths in an environment variable, which `copy` reads.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ AT_START = {name for name in sys.modules if name.startswith("_") or name.endswit
 
 
 def copy() -> Values:
-    """Return what the engine has said about the copy."""
+    """Return what quorumlab has said about the private copy; see `COPY`."""
     found: Values = json.loads(os.environ.get(COPY, "{}"))
     return found
 

@@ -1,6 +1,18 @@
-"""The messages between the engine and a model's process. Each is one line of JSON.
+"""The messages between quorumlab and a model's process. Each is one line of JSON.
 
-An empty request gets the `Description`. Any other gets responses, up to one with `done` or `error`.
+An empty request gets the `Description`. Any other `Request` gets responses, and the last `Response`
+has `done` or `error`. The process handles one request at a time, so messages need no ids. A run
+that takes steps is answered like this:
+
+    {"step": 1, "metrics": {...}}                       after a step
+    {"step": 50, "metrics": {...}, "earlier": "..."}    quick steps come together, see `gathering`
+    {"step": 50, "checkpoint": "..."}                   see `checkpoints`
+    {"done": true, "metrics": {...}, "length": 50}      the results, tables and warnings
+
+A run that starts from a checkpoint first sends `{"resumed": true}`. A model that runs in one call,
+and a task, send only the last response, except that the task `script` also passes on steps.
+
+A user's own program gets a smaller, documented request; see `program_lines`.
 """
 
 from __future__ import annotations
@@ -61,7 +73,7 @@ class Response(TypedDict, total=False):
     earlier: str  # the steps before, see `gathering`
     checkpoint: str
     file: str  # the rest of a large checkpoint
-    gate: str  # a file that the engine removes when the model may go on
+    gate: str  # a file that quorumlab removes when the model may go on
     resumed: bool
     error: str
     # The end of a run

@@ -1,6 +1,7 @@
-"""Let the engine see where a run stands, even if it hangs in compiled code.
+"""Let quorumlab see where a run stands, even if the run hangs in compiled code.
 
-Its step is in shared memory, and a signal makes Python write its stack to a file.
+A run that hangs sends no response. So its step is in shared memory, and a signal makes Python write
+its stack to a file.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ _stack_files: list[int] = []
 
 
 def step_counter(folder: Path) -> memoryview:
-    """Return the one integer that engine and model share."""
+    """Return the one integer that quorumlab and the model's process share."""
     with (folder / STEP).open("r+b") as file:
         return memoryview(mmap.mmap(file.fileno(), STEP_BYTES)).cast("q")
 

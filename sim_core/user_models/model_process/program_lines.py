@@ -1,4 +1,10 @@
-"""Exchange lines of JSON with a program, without holding a large checkpoint in memory."""
+"""Exchange lines of JSON with a program, without holding a large checkpoint in memory.
+
+A program sends its state as Base64 within a line, as in `{"step": 50, "checkpoint": "AAEC..."}`,
+and gets it back in the request's `resume`. That text can have a gigabyte. So a long line is never
+parsed as a whole: the checkpoint is decoded piece by piece into the file of
+`checkpoints/state_file.py`, and only the rest of the line is read as JSON.
+"""
 
 from __future__ import annotations
 

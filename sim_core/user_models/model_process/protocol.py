@@ -1,4 +1,9 @@
-"""What the worker's modules share: messages, and the errors that they turn into."""
+"""What all modules of the model's process share: errors, warnings, and whose a file is.
+
+An error ends the request, and becomes the response `{"error": TEXT}` through `format_error`. A
+warning is a `doubt`, which travels with the run's results. The messages themselves are in
+`messages`.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ class Unusable(Exception):
 
 
 class NeedsWrapper(Unusable):
-    """The worker does not know how to run the model, or where its results are."""
+    """quorumlab does not know how to run the model, or where its results are."""
 
 
 def doubt(code: str, message: str, subjects: Sequence[str] = (), advice: str = "") -> Values:
@@ -40,7 +45,7 @@ def doubt(code: str, message: str, subjects: Sequence[str] = (), advice: str = "
 
 
 def is_own_file(file: str) -> bool:
-    """Return whether a file belongs to the model, not to Python, a library or the worker."""
+    """Return whether a file belongs to the model, not to Python, a library or this package."""
     is_library = any(part in file for part in ("site-packages", "dist-packages"))
     return not is_library and not file.startswith((STDLIB, PACKAGE_FOLDER, "<"))
 

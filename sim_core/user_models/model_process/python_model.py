@@ -1,4 +1,28 @@
-"""A model that is written in Python, from its import to the last response of a run."""
+"""A model that is a Python function or class, from its import to the last response of a run.
+
+`describe` runs once, in the server. It imports the model and returns the facts from which quorumlab
+chooses the binding. It also decides whether runs may share this import (`is_shared`). They may not
+if the model's own modules have drawn random numbers at their top level, or have made something such
+as a generator or an open file: every run would start with the same draws.
+
+`execute` runs for each request, usually in a fork:
+
+1. `_prepare` seeds the global generators (`calling/seeds.py`). If the import is not shared, or the
+   run has edited files, it imports the model's own modules again. The libraries stay loaded.
+2. The adapter that the binding names starts the model (`calling/adapters.py`).
+3. `_run` gets the results. For a model with `step()`, the loop is `run_steps` in
+   `checkpoints/snapshots.py`, also if the run takes no checkpoints. For a call,
+   `reading/returned.py` looks into the returned value. A result file or printed text may add to
+   either.
+
+For example, `--model town.py:Town` with `seed` and `n` in the constructor comes down to:
+
+    model = Town(n=50, seed=996108454)
+    for _ in range(steps):
+        model.step()        # and read the metrics
+
+If the model cannot be called like that, the error shows a wrapper that the user can adapt.
+"""
 
 from __future__ import annotations
 
@@ -83,7 +107,7 @@ class PythonModel:
         return load(self.location, self.module_name)
 
     def describe(self) -> Description:
-        """Import the model, and return the facts from which the engine chooses its binding.
+        """Import the model, and return the facts from which quorumlab chooses its binding.
 
         What is under `known` comes back with each request, because a fresh interpreter needs it.
         """
@@ -100,6 +124,7 @@ class PythonModel:
         if facts["signatures"].get("step", {}).get("of_step"):
             facts["step_advice"] = self._wrapper(SAME_IN_EVERY_STEP)
         obstacle = forking.obstacle_to_fork(sockets)
+        # Draws of a library at its import are no reason to import the model for each run.
         if used and not (has_state or obstacle) and forking.holds_in_fork(self._draws_nothing):
             used = {}
         is_shared = not (used or has_state)
@@ -179,6 +204,7 @@ class PythonModel:
                 counters = counters_of_mesa()
                 earlier = set(counters)
                 yield from self._run(adapter, given, request)
+                # Mesa would keep each finished model alive, which adds up if runs share a process.
                 for model in counters.keys() - earlier:
                     del counters[model]
                 return

@@ -1,4 +1,13 @@
-"""A Python script or notebook, which is executed from its first line for each run."""
+"""A Python script or notebook, which is executed from its first line for each run.
+
+A script has no parameters, so quorumlab edits its constants in the private copy before each run:
+`BEDS = 10` becomes `BEDS = 12`. `describe` finds those constants without running the script
+(`calling/constants.py`), and imports the libraries at its top, so that forks have them.
+
+The results are the variables in `collect.attributes` and the file in `collect.file`. Without these,
+they are what the script prints, and as a last resort the numbers that it has computed at its top
+level.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +44,7 @@ FROM_VARIABLES = doubt(
 
 
 class PythonScript:
-    """A file that ends in `.py` or `.ipynb`. The engine edits its constants before each run."""
+    """A file that ends in `.py` or `.ipynb`. quorumlab edits its constants before each run."""
 
     def __init__(self, target: str) -> None:
         self.target, self.folder = target, Path.cwd()

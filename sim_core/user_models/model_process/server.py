@@ -1,9 +1,31 @@
-"""Answer requests, each run in a process of its own.
+"""Answer quorumlab's requests, with a process of its own for each run.
 
-The watcher starts the server, which imports the model and forks once for each run.
+A run must not see what an earlier run has left in the model's modules, but importing a model can
+take seconds. So the server imports the model once, and forks for each run. It answers one request
+at a time: runs are parallel because each worker has a server of its own.
+
+The order of events:
+
+1. `main` starts the `watcher`, and moves the pipes of requests and responses away from stdin and
+   stdout. What the model prints then goes to a file (`protocol.PRINTED`), and cannot be taken for a
+   response.
+2. The first request is empty. The server imports the model and answers with its description.
+3. Each later request names its `isolation`, which `user_models/isolation.py` has chosen. With
+   `fork`, a child answers and exits. With `process`, the child first replaces itself by a new
+   interpreter, which imports the model again. With `none`, the server answers itself, as it also
+   does for commands and programs, which have their own processes anyway.
+4. The server waits for the child. An exception of the model is an ordinary response with `error`.
+   But if the child dies, say of a segmentation fault, the server dies of the same signal. quorumlab
+   then reports that signal, and starts a new server for the next run.
+
+For example, 100 runs of a Mesa model cost one import and 100 forks. If the model's import opens a
+socket, all forks would share that socket (see `forking`). The server then replaces itself by an
+interpreter that never imports the model, and each of the 100 runs gets a new interpreter.
 
 A fork copies each page of memory that it writes to, and Python writes to every object that it uses.
-So each function on the way of a run costs some pages, and copying them can outlast a quick model.
+So each function on the way of a run costs some pages, and copying them can take longer than a quick
+model. That is why work is done before the fork where possible (`prepare_forks`, `Target.expect`),
+and why modules that few runs need are imported late.
 """
 
 from __future__ import annotations
@@ -48,7 +70,8 @@ ANSWERED, ALMOST_ANSWERED = 117, 118
 OWN_FILES = 4
 """Standard output and error, which go to a file, and the two of `position`."""
 ONCE, UNLOADED = "--once", "--unloaded"
-"""Modes of a worker that has replaced another: it answers one request, or never imports the model."""
+"""The modes of an interpreter that has replaced another: it answers one request, or it serves without
+importing the model."""
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
@@ -56,6 +79,7 @@ def main(target: str, mode: str = "") -> None:
     """Answer requests until stdin ends. An empty request asks for the model's description."""
     if not mode:
         start_watcher()
+    # The pipes get other descriptors, so that the model cannot print into or read from them.
     responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
@@ -108,7 +132,7 @@ def prepare_forks() -> Files:
 
 
 def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Files) -> None:
-    """Answer in a child process. If that dies, die in the same way, for the engine to report."""
+    """Answer in a child process. If that dies, die in the same way, for quorumlab to report."""
     child = os.fork()
     if child == 0:
         if request["isolation"] == "fork":
@@ -117,10 +141,12 @@ def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Fi
                 answer_and_exit(model, request, responses, inherited)
             except ImportedTwice:
                 pass
+        # The request wants a new interpreter, or the model cannot be imported twice in one.
         become_fresh_interpreter(model, request, responses)
     status = os.waitpid(child, 0)[1]
     exit_code = os.waitstatus_to_exitcode(status)
     if exit_code == ALMOST_ANSWERED:
+        # The child's files are complete now, so quorumlab may have its last response.
         responses.write(b"\n")
         responses.flush()
     elif exit_code != ANSWERED:
@@ -128,7 +154,7 @@ def isolate(model: Target, request: Request, responses: IO[bytes], inherited: Fi
 
 
 def become_fresh_interpreter(model: Target, request: Request, responses: IO[bytes]) -> NoReturn:
-    """Replace this process by a new worker that answers one request."""
+    """Replace this process by a new interpreter that answers one request."""
     with tempfile.TemporaryFile() as file:
         send(file, request)
         file.seek(0)

@@ -1,18 +1,26 @@
-"""Import a model's libraries once, for the trial and for all workers of this machine.
+"""Import a model's libraries once, for the trial of the model and all workers of this host.
 
-Importing Mesa takes seconds, and each worker needs a process of the model in its own copy of the
-project. So the first such process pauses in the middle of the model's import, as in `head_start`: after
-the statements that only import well-known libraries, and before any of the user's code. There it becomes
-a fork server. Each fork *moves* to the copy of its client, and goes on as a new process would.
+Importing Mesa takes seconds, and each worker needs a model's process in its own copy of the
+project. So the first model's process pauses in the middle of the model's import, as in
+`calling/head_start.py`: after the statements that only import well-known libraries, and before any
+of the user's code. There it becomes a `fork_server`. Each fork *moves* to the copy of the client
+that has asked for it, and goes on as a new process would. `user_models/shared_libraries.py` is the
+client.
 
-For example, `model.py` begins with `import mesa` and `from agents import Wolf`. The server imports Mesa.
-Each fork imports `agents` and the rest of `model.py`, from its own copy.
+For example, `model.py` begins with `import mesa` and `from agents import Wolf`. The fork server
+imports Mesa. Each fork imports `agents` and the rest of `model.py` from its own copy, and is then
+an ordinary `server`, which forks again for each run.
 
-Why only well-known libraries? Any other may remember where or in which process it was imported, such
-as the script's folder for its outputs, or a scratch file that is named after the process ID. All workers
-would then use that of the server, and no check can find every such case. So the first import of another
-library ends the shared part. `_obstacle` adds what depends on the project or on the machine. If there is
-one, the process stays an ordinary one, and each worker imports the libraries for itself.
+Why a pause, and not a process that loads the libraries beforehand? In the pause, the hooks that
+record files, seeds and generators see the same events as in a new process.
+
+Why only well-known libraries (`libraries.WELL_KNOWN`)? Any other library may remember where or in
+which process it was imported, such as the script's folder for its outputs, or a scratch file that
+is named after the process ID. All workers would then use the fork server's folder or file, and no
+check can find every such case. So the first import of another library ends the shared part.
+
+`_obstacle` checks what depends on the project or on the host. If it finds an obstacle, the process
+stays an ordinary one, and each worker imports the libraries for itself.
 """
 
 from __future__ import annotations
@@ -43,7 +51,7 @@ if TYPE_CHECKING:
 
 
 class SharedImport:
-    """The pause in the first process's import. `LibraryServer` is the engine's end."""
+    """The pause in the first process's import. `LibraryServer` is quorumlab's end."""
 
     def __init__(
         self,

@@ -50,7 +50,7 @@ class Target:
         return Command(self.text), Program(self.text)
 
     def describe(self) -> Description:
-        """Return the facts from which the engine chooses the binding."""
+        """Return the facts from which quorumlab chooses the binding."""
         if isinstance(self.python, PythonModel):
             return self.python.describe()
         if self.python is None:
@@ -63,7 +63,7 @@ class Target:
             return self._commands[0].describe()
 
     def is_python(self, request: Request) -> bool:
-        """Return whether a request runs the user's code in the worker's own process."""
+        """Return whether a request runs the user's code in this interpreter, and not as another program."""
         return request["binding"]["kind"] not in ("command", "program")
 
     def expect(self, request: Request) -> None:

@@ -1,4 +1,23 @@
-"""The first process of a worker. It ends whatever a model has started, even if the engine dies."""
+"""End whatever a model has started, even if quorumlab is killed.
+
+A model may hang, or start programs that outlive it. quorumlab cannot end them if it is killed
+itself, and a thread in the model's process cannot either, because compiled code can hold the GIL
+for good. So the process that quorumlab starts forks at once. The child becomes the `server`, and
+the parent is the *watcher*, which runs none of the model's code:
+
+    quorumlab -> watcher -> server -> the fork of a run -> programs that the model starts
+
+The watcher waits for one of two events:
+
+- The server ends. The watcher kills all remaining descendants, and exits with the server's exit
+  code or signal. To quorumlab, the two therefore look like one process.
+- The pipe of requests is closed, which the system also does when quorumlab is killed. The watcher
+  kills all descendants, has the private copy of the project removed, and ends.
+
+For example, a model starts a solver with `start_new_session=True`, and the user kills the command
+with SIGKILL. Killing the process group would miss the solver. But on Linux the watcher adopts every
+descendant whose parent has ended, and so finds the solver among its own children.
+"""
 
 from __future__ import annotations
 
@@ -63,13 +82,13 @@ def stay_until_the_end() -> None:
     """Let the watcher of this process wait for its end, and leave its descendants alone.
 
     A fork server needs that. Its children have watchers of their own. They must go on if the server
-    is killed, and remove their copies if the engine is.
+    is killed, and remove their copies if quorumlab is killed.
     """
     os.kill(os.getppid(), STAY)
 
 
 def is_abandoned(timeout: int | None) -> bool:
-    """Return whether the engine has closed stdin."""
+    """Return whether quorumlab has closed stdin."""
     closed = select.poll()
     closed.register(0, select.POLLHUP)
     return bool(closed.poll(timeout))
