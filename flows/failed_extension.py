@@ -12,7 +12,7 @@ from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.runs.run_row import State
 
 SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calibrate.runs")
@@ -67,9 +67,9 @@ def way_back(ledger: Ledger, now: Experiment) -> str:
     how = (
         f"quorumlab resume {now.name} {sizes}"
         if sizes
-        else method_of(readable_config(now)).how_to_go_back()
+        else continuation_of(readable_config(now)).how_to_go_back
     )
-    return how and f"To get back the result from before this extension: {how}"
+    return f"To get back the result from before this extension: {how}" if how else ""
 
 
 def extension_failed(name: str, aside: str, reason: str) -> ExtensionFailed:

@@ -121,7 +121,7 @@ def _has_all_results(named: NamedPlan) -> bool:
     use, plan = named.use, named.plan
     if use is None or use.existing is None or use.way != Way.SAME:
         return False
-    if use.existing.state not in ENDED and method_of(named.config).is_adaptive:
+    if use.existing.state not in ENDED and method_of(named.config).traits.is_adaptive:
         return False  # it may go on with a further round
     with opened(named.config.workspace) as (_, ledger):
         if count_runs(ledger, plan.name, HAS_RESULT) < (plan.n_in_all or len(plan.runs)):

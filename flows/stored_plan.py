@@ -8,7 +8,8 @@ from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.run_queries import each_run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import method_of, planner_of
+from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -21,8 +22,8 @@ def stored_plan(
     rows = each_run(ledger, experiment.name) if rows is None else rows
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
-    method = method_of(config)
-    return method.plan(method.stored_round(points, rows))
+    is_sample = method_of(config).traits.is_sample
+    return planner_of(config).plan(stored_round(points, rows, is_sample=is_sample))
 
 
 def stored_spec(plan: Plan, row: RunRow) -> RunSpec | None:

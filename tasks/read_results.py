@@ -12,6 +12,7 @@ from quorumlab.sim_core.findings.of_points import NOT_COMPARED
 from quorumlab.sim_core.ledger.extensions import forget_earlier
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
@@ -32,7 +33,7 @@ def read_results(
     ledger, experiment = session.ledger, session.experiment()
     executions = effort.executions if effort else {}
     method = method_of(session.config)
-    results = collect_results(ledger, session.name, executions, with_series=method.is_sample)
+    results = collect_results(ledger, session.name, executions, with_series=method.traits.is_sample)
     states = [record.state for record in results.records]
     finished = [r.run_id for r in results.records if r.state == State.FINISHED]
     counts = {
@@ -43,7 +44,7 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
-    n_good = counts["finished"] + (0 if method.is_sample else counts["failed"])
+    n_good = counts["finished"] + (0 if method.traits.is_sample else counts["failed"])
     all_have_results = n_good + counts["quarantined"] == len(states) and (
         experiment.state == State.FINISHED
         or method.is_complete(History(ledger, experiment, results))
@@ -67,7 +68,7 @@ def read_results(
         counts=counts,
         results=results,
         conclusion=Findings(
-            NOT_COMPARED, method.warnings_of_runs(results), is_sample=method.is_sample
+            NOT_COMPARED, warnings_of_runs(method, results), is_sample=method.traits.is_sample
         ),
         validation=validation,
         environment=experiment.environment,

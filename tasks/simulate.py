@@ -15,7 +15,7 @@ from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
@@ -91,7 +91,7 @@ def simulate(
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
                 # A search expects some points to fail, and a second command is meant to try all.
-                explores = method_of(session.config).explores
+                explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 what = f"simulating {len(missing)} more runs" if executed else "simulating"
                 with session.stage("simulate", current.stage or what):
@@ -274,7 +274,9 @@ class _Dispatcher:
 
     def _provisional(self) -> ReportTable | None:
         session = self._session
-        return method_of(session.config).provisional(History(session.ledger, session.experiment()))
+        return questions_of(session.config).provisional(
+            History(session.ledger, session.experiment())
+        )
 
     def _show_activity(self, context: BatchContext) -> None:
         if time.monotonic() - self._shown_at >= POLL_SECONDS:

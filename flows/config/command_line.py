@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import MAX_COMMAND
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import narrator_of
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.text.messages import without_logins
 
@@ -26,7 +26,7 @@ def with_command(
     config: ExperimentConfig, overrides: Sequence[str], flags: Sequence[str] = ()
 ) -> ExperimentConfig:
     """Return a configuration that knows the overrides from which it was composed."""
-    verb = method_of(config).command
+    verb = narrator_of(config).command
     words = [
         word.replace(f"{project_folder()}/", "") for word in overrides if _is_of_the_study(word)
     ]

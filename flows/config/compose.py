@@ -40,7 +40,7 @@ from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
@@ -96,7 +96,7 @@ def compose_experiment(
             raise IsOptimisation(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
-        method_of(config).check_run_limit(len(sweeps) * max(1, len(study)))
+        planner_of(config).check_run_limit(len(sweeps) * max(1, len(study)))
         found = _points(config, config_name, common, sweeps, study)
         _warn_of_replaced(overrides, study)
         n_scenarios = len(found)
@@ -189,7 +189,7 @@ def _with_design(
     points: list[Point] = []
     for scenario, own in zip(scenarios, overrides, strict=True):
         rows = points_of(config.with_settings(scenario.settings), own)
-        method_of(config).check_run_limit(len(rows) * len(scenarios))
+        planner_of(config).check_run_limit(len(rows) * len(scenarios))
         names = (f"{row.label}_{scenario.label}" for row in rows)
         short = (
             n if len(n) <= MAX_LABEL else f"p{len(points) + k}" for k, n in enumerate(names, 1)

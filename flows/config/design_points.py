@@ -16,7 +16,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, SampledDesign, TableDesign
 from quorumlab.sim_core.config.factors import Factor
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.point_maker import KEEP, Compose, PointMaker, value_at
 from quorumlab.sim_core.schema import ModelSettings
@@ -55,7 +55,7 @@ def design_points(
     else:
         factors, rows = design.factors, listed_rows(design)
     labels = labels or _labels(list(factors), rows)
-    method_of(config).check_run_limit(len(rows))
+    planner_of(config).check_run_limit(len(rows))
     settings = config.model_dump(mode="json")
     composed = [
         key

@@ -19,7 +19,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -235,7 +235,7 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
 
 
 def _scenario_cells(design: TableDesign, config: ExperimentConfig) -> Cells:
-    n_each, limit = method_of(config).most_replicates, config.limits.max_runs
+    n_each, limit = planner_of(config).most_replicates, config.limits.max_runs
     return cells_of_setting(
         "design.path",
         project_folder() / Path(design.path).expanduser(),

@@ -91,7 +91,7 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
 
     config, points = compose(())
     run_name = None if flow_run.name == study else given_name()
-    if method_of(config).explores:
+    if method_of(config).traits.explores:
         run_composed(config, points, run_name)
         return None
     named = prepare_in_flow(config, points, partial(_dated_name, run_name))

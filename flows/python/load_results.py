@@ -19,7 +19,8 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.counts import run_counts
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
+from quorumlab.sim_core.methods.choice import for_reading, method_of
+from quorumlab.sim_core.methods.conclusion import findings_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.report.origin import source_of
@@ -74,7 +75,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, found.records, metrics)
-        method, so_far = reading_method(config), History(ledger, experiment, found)
+        method, so_far = method_of(for_reading(config)), History(ledger, experiment, found)
 
         @cache
         def conclude() -> Findings:
@@ -83,7 +84,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             finally:
                 ledger.dispose()  # it connects again if series are read
 
-        if not method.is_sample:  # its tables come from series, which may be deleted later
+        if not method.traits.is_sample:  # its tables come from series, which may be deleted later
             conclude()
         points = [
             {"label": label, "metric": metric, **asdict(interval)}

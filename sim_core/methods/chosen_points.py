@@ -1,4 +1,9 @@
-"""What follows when a study makes all its points itself, from the results so far."""
+"""The planner and the continuation of a study that makes its points itself, from the results so far.
+
+Such a study has other points after each round, and so another key. The key can therefore neither name
+nor identify the study, and `Method.identity` does both in its place. A later command goes on from the
+stored points, so every setting that has steered the choice of those points must stay as it was.
+"""
 
 from __future__ import annotations
 
@@ -7,80 +12,62 @@ from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.methods.base import STEPS, Method
-from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.methods.base import STEPS
+from quorumlab.sim_core.methods.continuation import Continuation
+from quorumlab.sim_core.methods.history import stored_round
+from quorumlab.sim_core.methods.planner import Planner
+from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import RunRow
 
 
-class ChoosesPoints(Method):
-    """A later command continues with the stored points, so all that has steered them must stay."""
-
-    explores = True
-
-    def identity(self) -> dict[str, Any]:
-        """Return every setting that decides the results of its points."""
-        config = self.config
-        return flatten(result_relevant(config.model_part())) | {
-            STEPS: config.simulation.steps,
-            "experiment.replicates": config.experiment.replicates,
-            "comparison.cost": dict(config.comparison.cost),
-        }
+class ChosenPointsPlanner(Planner):
+    """Names a study by its identity, because its key changes with each round."""
 
     def is_identified_by(self, key: str, other: str) -> bool:
-        """Its key changes with each round, so it identifies nothing."""
+        """Return False: two different studies may begin with the same points."""
         del key, other
         return False
 
     def name_key(self, key: str) -> str:
         """Return a hash that more points leave as it is."""
         del key
-        return content_hash([self.identity(), self.config.experiment.seed])
+        return content_hash([self.method.identity(), self.config.experiment.seed])
 
     def beyond_key(self) -> list[Any]:
         """Return what has steered the choice of points."""
-        return [self.identity(), self.config.uncertainty.identity()]
+        return [self.method.identity(), self.config.uncertainty.identity()]
+
+
+class ChosenPointsContinuation(Continuation):
+    """Continues with all stored points."""
+
+    size_key = ""
+    how_to_go_back = ""  # every command keeps all stored points
+    starts_over_when_extended = True  # points that were chosen on smaller runs must be chosen anew
 
     def conflicts_of_checks(self, judge_otherwise: Callable[[], bool]) -> list[str]:
-        """Other verdicts on the runs would have led to other points."""
-        text = "its points were chosen while other runs passed validation.expectations"
-        return [text] * judge_otherwise()
+        """Refuse other verdicts on the runs, because they would have led to other points."""
+        if judge_otherwise():
+            return ["its points were chosen while other runs passed validation.expectations"]
+        return []
 
     def continued(
         self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
     ) -> Plan:
         """Return the plan of all stored points."""
-        del first
-        return self.plan(self.stored_round(self.continued_points(before, points), rows))
-
-    def continued_points(self, before: ExperimentConfig, points: Sequence[Point]) -> list[Point]:
-        """Return the points that it chose under a stored configuration, as points of this one."""
-        del before
-        return list(points)
+        del first, before
+        return self.planner.plan(stored_round(points, rows, is_sample=self.method.traits.is_sample))
 
     def given_points(self, stored: Sequence[Point]) -> list[Point]:
         """The user has given none."""
         del stored
         return []
 
-    def starts_over(self, before: Method) -> bool:
-        """It may get more steps, as any study may, but must then choose its points anew."""
+    def starts_over(self, before: Continuation) -> bool:
+        """Allow more steps, as for any study. The points must then be chosen anew."""
         is_longer = before.config.simulation.steps < self.config.simulation.steps
         return (
-            isinstance(before, ChoosesPoints)
+            isinstance(before, ChosenPointsContinuation)
             and is_longer
             and self.changes(before).keys() == {STEPS}
         )
-
-    def when_extended(self) -> dict[str, Any]:
-        """Points that were chosen on smaller runs must be chosen anew."""
-        return {"experiment.keep_old": True}
-
-    def how_to_extend(self, name: str) -> str:
-        """`resume` cannot add to it."""
-        del name
-        return ""
-
-    def how_to_go_back(self) -> str:
-        """Any command keeps all its points."""
-        return ""

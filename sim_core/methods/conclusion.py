@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
+from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -22,18 +25,25 @@ UNFINISHED, NO_FIT = "unfinished", "no-fit"
 def findings_of(method: Method, so_far: History) -> Findings:
     """Return what a method concludes, with the warnings of the runs and of their inputs."""
     found, name = method.conclude(so_far), so_far.name
-    warnings = [*method.warnings_of_runs(so_far.results), *found.warnings]
+    warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
     if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"
         message = "{subjects} has not ended, so its answer may change"
         warnings.insert(0, Doubt(UNFINISHED, message, (name,), advice))
-    return replace(found, warnings=tuple(warnings), is_sample=method.is_sample)
+    return replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
+
+
+def warnings_of_runs(method: Method, results: ExperimentResults) -> Sequence[Doubt]:
+    """Return those warnings of the runs that bear on a method's answer."""
+    if method.traits.warns_of_last_values:
+        return [*last_value_doubts(results.records), *results.doubts]
+    return results.doubts
 
 
 def stored_findings(ledger: Ledger, experiment: Experiment) -> tuple[Findings, ExperimentResults]:
     """Return the findings and the results of an experiment in the ledger. The model is not needed."""
-    method = reading_method(readable_config(experiment))
-    results = collect_results(ledger, experiment.name, with_series=method.is_sample)
+    method = method_of(for_reading(readable_config(experiment)))
+    results = collect_results(ledger, experiment.name, with_series=method.traits.is_sample)
     return findings_of(method, History(ledger, experiment, results)), results
 
 
@@ -45,7 +55,6 @@ def inherited_warnings(found: Findings, name: str) -> list[Doubt]:
     return [replace(w, message=f"in the calibration {name}, {w.message}") for w in warnings]
 
 
-def reading_method(config: ExperimentConfig) -> Method:
-    """Return a method that gives its whole answer, even if `output.tables=false` has skipped it."""
-    output = config.output.model_copy(update={"tables": True})
-    return method_of(config.model_copy(update={"output": output}))
+def reading_method(config: ExperimentConfig) -> Questions:
+    """Call `choice.questions_of`, for `quorumlab compare` and `Results.report`."""
+    return questions_of(config)

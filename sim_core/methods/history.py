@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
@@ -13,9 +13,9 @@ from quorumlab.sim_core.analysis.results import ExperimentResults, collect_resul
 from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.draws import Drawn
+from quorumlab.sim_core.runs.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.run_row import RunRow, State
 
 OF_EVERY_POINT = ("label", "settings", "values")
 """The fields of a stored point. Any others of the first point are the method's memory."""
@@ -42,6 +42,18 @@ class Round:
 def memory_of(experiment: Experiment) -> dict[str, Any]:
     """Return what the method of an experiment has stored with its rounds."""
     return {key: part for key, part in experiment.points[0].items() if key not in OF_EVERY_POINT}
+
+
+def stored_round(points: Sequence[Point], rows: Iterable[RunRow], *, is_sample: bool) -> Round:
+    """Return the smallest round that has these stored runs. For `is_sample`, see `Traits`."""
+    if not is_sample:
+        draws = {row.replicate: row.config[DRAWN] for row in rows}
+        span = range(min(draws), max(draws) + 1)
+        return Round(points, draws=[draws.get(n, {}) for n in span], first=span.start)
+    counts: dict[int, int] = {}
+    for row in rows:
+        counts[row.point] = max(counts.get(row.point, 0), row.replicate + 1)
+    return Round(points, [counts.get(index, 0) for index in range(len(points))])
 
 
 class History:

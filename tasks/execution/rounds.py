@@ -12,7 +12,7 @@ from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.deletion import release_runs
 from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import method_of, narrator_of, planner_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
@@ -71,17 +71,18 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         QuorumlabError: the method cannot go on.
     """
     config, method = session.config, method_of(session.config)
-    for note in filter(None, [*config.readings, method.opening_note()]):
+    narrator = narrator_of(config)
+    for note in filter(None, [*config.readings, narrator.opening_note()]):
         session.listener.note(note)
     steering, asked_before = Steering(session.ledger, config), plan.asked_before
     for number in count(1):
         yield plan
-        if method.is_adaptive and (number == 1 or steering_checks(config)):
+        if method.traits.is_adaptive and (number == 1 or steering_checks(config)):
             steering.quarantine_failing(session.name)
         so_far = History(session.ledger, session.experiment())
-        if method.is_sample:
+        if method.traits.is_sample:
             _expect_named_metrics(session, so_far, asked_before)
-        if (progress := method.progress(so_far)) is not None:
+        if (progress := narrator.progress(so_far)) is not None:
             text, n_left = progress
             seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0
             session.listener.note(f"• {text}{_time_left(seconds)}")
@@ -100,7 +101,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
         raise
     if asked is None or not so_far.lacks(asked):
         return None
-    plan = method.plan(asked)
+    plan = planner_of(session.config).plan(asked)
     if plan.replicates is not None:
         wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)

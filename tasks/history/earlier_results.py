@@ -73,7 +73,10 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
 
 def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) -> None:
     old = earlier.name
-    if method_of(session.config).explores or method_of(readable_config(earlier)).explores:
+    if (
+        method_of(session.config).traits.explores
+        or method_of(readable_config(earlier)).traits.explores
+    ):
         session.listener.note(
             f"not compared with {old}, because the runs of a search or a calibration are no sample. "
             f"To see its result: quorumlab resume {old}"

@@ -11,7 +11,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -37,7 +37,7 @@ def with_name(config: ExperimentConfig, name: str | None) -> ExperimentConfig:
 
 def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
     """Return the usual name of an experiment with this key, and the one of `name_apart`."""
-    title, key = config.experiment.title, method_of(config).name_key(key)
+    title, key = config.experiment.title, planner_of(config).name_key(key)
     return f"{title}-{key[:8]}", f"{title}-{content_hash([key, _judgement(config)])[:8]}"
 
 
@@ -45,4 +45,4 @@ def _judgement(config: ExperimentConfig) -> list[Any]:
     """Return the settings that change the states or numbers of stored runs, or the points chosen."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
     found = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
-    return [*found, *method_of(config).beyond_key()]
+    return [*found, *planner_of(config).beyond_key()]

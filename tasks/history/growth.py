@@ -15,7 +15,7 @@ from quorumlab.sim_core.ledger.run_queries import count_runs, each_run, has_run,
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import continuation_of, method_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
@@ -32,7 +32,7 @@ def has_results(ledger: Ledger, existing: Experiment) -> bool:
     """Return False if the experiment failed before its first step or round, so its name can be reused."""
     if existing.state != State.FAILED:
         return True
-    n_trial_runs = method_of(readable_config(existing)).n_trial_runs
+    n_trial_runs = method_of(readable_config(existing)).traits.n_trial_runs
     return count_runs(ledger, existing.name) > n_trial_runs and ledger.has_steps(existing.name)
 
 
@@ -43,15 +43,16 @@ class Growth:
         self, ledger: Ledger, existing: Experiment, plan: Plan, config: ExperimentConfig
     ) -> None:
         self._ledger, self._existing, self._first = ledger, existing, plan
-        self._config, self._method = config, method_of(config)
+        self._config, self._rules = config, continuation_of(config)
+        self._is_adaptive = self._rules.method.traits.is_adaptive
 
     @cached_property
     def plan(self) -> Plan:
         """The plan, with the points and replicates that the stored rounds have added."""
-        method, plan = self._method, self._first
-        if not method.is_adaptive or plan.replicates or self._other_steering:
+        plan = self._first
+        if not self._is_adaptive or plan.replicates or self._other_steering:
             return plan
-        return method.continued(plan, *self._stored, each_run(self._ledger, plan.name))
+        return self._rules.continued(plan, *self._stored, each_run(self._ledger, plan.name))
 
     def check(self) -> None:
         """Check that the command only repeats or extends the experiment.
@@ -64,7 +65,7 @@ class Growth:
         name, files = self._first.name, _changed_files(self._existing, self._config)
         raise ExperimentConflict(
             f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}",
-            advice=self._method.advice_on_conflict(name, has_other_files=bool(files)),
+            advice=self._rules.advice_on_conflict(name, has_other_files=bool(files)),
         )
 
     def why_start_over(self) -> str | None:
@@ -95,8 +96,8 @@ class Growth:
         return last.state == State.FAILED and command_of(last) == command != command_of(existing)
 
     def _makes_way(self) -> bool:
-        before = method_of(self._stored[0])
-        return self._method.starts_over(before) and self._conflicts == self._other_steering
+        before = continuation_of(self._stored[0])
+        return self._rules.starts_over(before) and self._conflicts == self._other_steering
 
     def _why_outdated(self) -> str | None:
         """Return why today's code cannot add to the experiment, or None if it can."""
@@ -117,8 +118,8 @@ class Growth:
     @cached_property
     def _other_steering(self) -> list[str]:
         """Why the method would not have chosen the stored runs."""
-        method, before = self._method, method_of(self._stored[0])
-        return method.conflicts(before) or method.conflicts_of_checks(self._checks_fail_other_runs)
+        rules, before = self._rules, continuation_of(self._stored[0])
+        return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
 
     def _checks_fail_other_runs(self) -> bool:
         before, config = self._stored[0], self._config
@@ -132,10 +133,10 @@ class Growth:
     def _conflicts(self) -> list[str]:
         existing, config = self._existing, self._config
         if existing.key == self.plan.key:
-            is_same = method_of(readable_config(existing)).is_identified_by(
+            is_same = planner_of(readable_config(existing)).is_identified_by(
                 existing.key, self.plan.key
             )
-            return [] if is_same and not self._method.is_adaptive else self._other_steering
+            return [] if is_same and not self._is_adaptive else self._other_steering
         before, points = self._stored
         conflicts = _other_inputs(existing, before, config) or self._other_steering
         if not conflicts and before.simulation.steps > config.simulation.steps:
@@ -200,7 +201,7 @@ def _lost_points(
     conflicts = []
     new = {content_hash(result_relevant(c)) for c in plan.configs}
     by_label = dict(zip(plan.labels, map(result_relevant, plan.configs), strict=True))
-    old = method_of(before).plan(Round(points))
+    old = planner_of(before).plan(Round(points))
     if old.key != existing.key:
         conflicts.append("its stored configuration or a data file has changed")
     missing, keys = [], set[str]()

@@ -19,7 +19,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -70,7 +70,7 @@ def use_of_name(
         return NameUse(Way.NEW, plan)
     existing = _to_continue(ledger, stored, plan, config)
     goes_back, is_empty = existing.key != stored.key, not has_results(ledger, existing)
-    if is_empty and not method_of(config).is_identified_by(plan.key, existing.key):
+    if is_empty and not planner_of(config).is_identified_by(plan.key, existing.key):
         return NameUse(Way.REPLACE, plan, existing, goes_back)
     growth = Growth(ledger, existing, plan, config)
     if may_start_over and not is_empty and (reason := growth.why_start_over()):
@@ -87,7 +87,7 @@ def _to_continue(
     if stored.key == plan.key or stored.state == State.FINISHED:
         return stored
     earlier = earlier_experiment(ledger, plan.name)
-    if earlier is not None and method_of(config).is_identified_by(plan.key, earlier.key):
+    if earlier is not None and planner_of(config).is_identified_by(plan.key, earlier.key):
         return earlier
     return stored
 

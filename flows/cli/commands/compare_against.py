@@ -131,4 +131,4 @@ def have_same_points(ledger: Ledger, *names: str) -> bool:
 
 def _exploring(ledger: Ledger, *names: str) -> str | None:
     configs = {name: readable_config(find_experiment(ledger, name)) for name in names}
-    return next((name for name in names if method_of(configs[name]).explores), None)
+    return next((name for name in names if method_of(configs[name]).traits.explores), None)

@@ -21,7 +21,7 @@ from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, fact
 from quorumlab.sim_core.config import ExecutorConfig, ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import narrator_of, planner_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
@@ -54,7 +54,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     job = None if for_slurm is None else command_for(for_slurm, plan)
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
-        plan = method_of(config).plan(Round(points, draws=draws))
+        plan = planner_of(config).plan(Round(points, draws=draws))
     missing = _without_result(config, plan)
     runs = {own.point: own for own in missing.by_point or [plan.runs.by_point[0][:1]]}
     say_what_is_shared(plan.configs[0], "the dry run", console)
@@ -92,7 +92,7 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
     n_runs = len(plan.runs)
     yield Note("experiment", plan.name)
     yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
-    yield from method_of(config).plan_notes(n_runs)
+    yield from narrator_of(config).plan_notes(n_runs)
     yield from (Note("table", text) for text in config.readings)
     for key, factor in config.uncertainty.factors.items():
         yield Note("uncertain", f"{key}: {factor_in_words(factor)}")

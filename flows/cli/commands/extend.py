@@ -13,7 +13,7 @@ from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import quote_options, refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shown
 
@@ -63,7 +63,8 @@ def extended(
     values = config.model_dump(mode="json")
     if keys.get("experiment.seeds"):
         del values["experiment"]["replicates"]  # the schema counts the seeds
-    for key, value in {**method_of(config).when_extended(), **keys}.items():
+    keeps_old = continuation_of(config).starts_over_when_extended
+    for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
         _set(values, key, value)
     grown = config.with_settings(values)
     before, after = config.experiment, grown.experiment

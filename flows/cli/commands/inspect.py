@@ -41,7 +41,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.ledger.verify import verify_runs
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
@@ -117,7 +117,7 @@ def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activit
 
 
 def _provisional(ledger: Ledger, experiment: Experiment) -> ReportTable | None:
-    return method_of(readable_config(experiment)).provisional(History(ledger, experiment))
+    return questions_of(readable_config(experiment)).provisional(History(ledger, experiment))
 
 
 def _list_runs(

@@ -31,7 +31,7 @@ from quorumlab.sim_core.ledger.run_queries import HAS_FAILED, LACKS_RESULT, each
 from quorumlab.sim_core.ledger.snapshot import accepting_snapshot, snapshot_to_read
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.choice import continuation_of, method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
@@ -139,7 +139,7 @@ def resume_experiment(
     if keys and is_unnamed:
         # A name made from the settings stays with them, so that their command can be repeated.
         config = with_name(config, None)
-    launch_experiment(config, method_of(config).given_points(points), console=console)
+    launch_experiment(config, continuation_of(config).given_points(points), console=console)
 
 
 def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
@@ -171,7 +171,7 @@ def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) 
         return False
     if stored.state in ENDED:
         return is_finished or method.is_complete(History(ledger, stored))
-    return not method.is_adaptive and _are_own(stored, each_run(ledger, stored.name), config)
+    return not method.traits.is_adaptive and _are_own(stored, each_run(ledger, stored.name), config)
 
 
 def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig) -> bool:

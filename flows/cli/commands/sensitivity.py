@@ -15,7 +15,7 @@ from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.methods.conclusion import reading_method
+from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.text.escaping import for_json
 
@@ -35,8 +35,8 @@ def report_sensitivity(
         experiment = find_experiment(ledger, name)
         results = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, results.records, metrics)
-        method = reading_method(readable_config(experiment))
-        found = method.sensitivity(History(ledger, experiment, results), metrics)
+        questions = questions_of(readable_config(experiment))
+        found = questions.sensitivity(History(ledger, experiment, results), metrics)
     if as_json:
         document = found.documents[SENSITIVITY] | {"warnings": results.warnings}
         console.print_json(json.dumps(for_json(document)))

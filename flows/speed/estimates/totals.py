@@ -17,7 +17,7 @@ from quorumlab.flows.speed.benchmarks.samples import seconds_of
 from quorumlab.flows.speed.estimates.storage import Stored
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.methods.base import POINT_MB
+from quorumlab.sim_core.methods.planner import POINT_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import may_share_steps, prefix_groups, shared_steps

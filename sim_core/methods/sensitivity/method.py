@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
 from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
+from quorumlab.sim_core.methods.base import Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
 from quorumlab.sim_core.metrics.meanings import directed
@@ -24,7 +23,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 class SensitivityMethod(SweepMethod):
     """Runs the points of `design=saltelli` or `design=morris`."""
 
-    description = "it is a sensitivity analysis"
+    traits = Traits(is_adaptive=False, explores=False, warns_of_last_values=True)
 
     @classmethod
     def applies_to(cls, config: ExperimentConfig) -> bool:
@@ -65,32 +64,6 @@ class SensitivityMethod(SweepMethod):
             methods=[*sweep.methods, wording.on_sensitivity(found)],
             documents={**sweep.documents, SENSITIVITY: found.to_json()},
             analyses={"sensitivity": found},
-        )
-
-    def warnings_of_runs(self, results: ExperimentResults) -> Sequence[Doubt]:
-        """Add that a list stands for its last value, since this method chooses no outcomes."""
-        return [*last_value_doubts(results.records), *results.doubts]
-
-    def answer(self, so_far: History, question: Question) -> Findings:
-        """Compare the points. Their effects are left to the indices, which this design is made for."""
-        return super().answer(so_far, replace(question, with_effects=False))
-
-    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
-        """Return the indices of some metrics, from the replicates that all points have."""
-        from quorumlab.sim_core.methods.sensitivity import stored, wording  # they import pandas
-
-        found = stored.sensitivity_of(so_far.experiment, so_far.results, list(directed(metrics)))
-        if metrics and found.left_out:
-            raise UserError("; ".join(f"{metric}: {why}" for metric, why in found.left_out.items()))
-        answer = wording.sensitivity_answer(found, len(found.metrics))
-        size = (
-            f"{found.design.kind}: {found.design.samples} samples, {found.n_points} points, "
-            f"{found.n_replicates} replicates of each"
-        )
-        return Findings(
-            replace(answer, notes=(*answer.notes, size)),
-            short_tables=list(wording.sensitivity_tables(found)),
-            documents={SENSITIVITY: found.to_json()},
         )
 
     @property

@@ -6,12 +6,11 @@ import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
-from quorumlab.sim_core.analysis.comparison.factors import points_of
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare, effects_alone
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
@@ -19,14 +18,11 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep, Section
 from quorumlab.sim_core.findings.of_points import (
-    FEW_ROWS,
     compared,
     findings_of_points,
 )
 from quorumlab.sim_core.findings.point_tables import main_means
-from quorumlab.sim_core.findings.sweep_tables import glance_at
-from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.closer import closer_look
 from quorumlab.sim_core.methods.sweep.ranges import ranges_of
@@ -46,8 +42,7 @@ NO_RESULT = Answer("Results", (Statement("no run has a valid result"),), ())
 class SweepMethod(Method):
     """Runs every replicate of every point."""
 
-    description = "it is a sweep"
-    is_adaptive = False
+    traits = Traits(is_adaptive=False, explores=False)
 
     @classmethod
     def applies_to(cls, config: ExperimentConfig) -> bool:
@@ -55,11 +50,9 @@ class SweepMethod(Method):
         del config
         return True
 
-    def conflicts(self, before: Method) -> list[str]:
-        """It cannot get fewer replicates."""
-        had = before.config.experiment.replicates
-        has_more = had > self.config.experiment.replicates
-        return super().conflicts(before) or [f"it has {had} replicates already"] * has_more
+    def identity(self) -> dict[str, Any]:
+        """Return nothing: the user gives the points, and the engine compares those one by one."""
+        return {}
 
     def next_round(self, so_far: History) -> None:
         """There is only one round."""
@@ -99,26 +92,6 @@ class SweepMethod(Method):
         if report is None and config.output.tables:
             return replace(found, answer=self._description(results))
         return found
-
-    def provisional(self, so_far: History) -> ReportTable | None:
-        """Return the means of a grid or of named points."""
-        if self._is_sampled or len(so_far.labels) < 2 or not so_far.results.main_metrics:
-            return None
-        if not self.config.comparison.metrics:
-            so_far = so_far.with_outcomes()
-        points = points_of(so_far.labels, so_far.records)
-        layout, known = layout_of(points), metric_names(so_far.records)
-        metrics = tuple(name for name in directed(self.config.comparison.metrics) if name in known)
-        is_grid = layout is not None and layout.is_grid
-        if is_grid and (sweep := effects_alone(points, so_far.records, Question(metrics=metrics))):
-            table = glance_at(sweep, {})
-        elif len(points) <= FEW_ROWS:
-            (table,) = main_means(so_far.results)
-            table = table._replace(optional=table.heads[:1:-1])
-        else:
-            return None
-        n_finished = sum(record.state == State.FINISHED for record in so_far.records)
-        return table._replace(title=f"Provisional, after {n_finished:,} runs. {table.title}")
 
     @property
     def _has_outcomes(self) -> bool:
@@ -196,9 +169,9 @@ class SweepMethod(Method):
             yield NextStep("which factors matter:", ("sensitivity", so_far.name))
         if report and report.sweep and report.is_sweep:
             python = getattr(self.config, "python", None)  # the stored command leaves it out
-            command = self.config.output.command + f" {shlex.quote(f'python={python}')}" * bool(
-                python
-            )
+            command = self.config.output.command
+            if python:
+                command += " " + shlex.quote(f"python={python}")
             yield from closer_look(report.sweep, command)
         elif report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))

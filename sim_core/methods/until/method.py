@@ -2,34 +2,31 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
+from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.prose import Cited, Sentence, joined
-from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.base import Method, Traits
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
 from quorumlab.sim_core.methods.wording import on_replicates
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
-from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_registry import expect_metrics, load_model
-from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.plan import Point
 
 
 class UntilMethod(Method):
     """Follows `experiment.until`. The answer is that of the design."""
 
-    description = "it was run with experiment.until"
+    traits = Traits(explores=False)
 
     def __init__(self, design: Method) -> None:
         super().__init__(design.config)
@@ -40,6 +37,10 @@ class UntilMethod(Method):
     def applies_to(cls, config: ExperimentConfig) -> bool:
         """Return whether there is a stopping rule."""
         return config.experiment.until is not None
+
+    def identity(self) -> dict[str, Any]:
+        """Return nothing: the user gives the points, and the engine compares those one by one."""
+        return {}
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Check the rule, and return the first replicates of each point."""
@@ -54,20 +55,6 @@ class UntilMethod(Method):
                 key="experiment.until",
             )
         return self._design.first_round(points)
-
-    def continued(
-        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
-    ) -> Plan:
-        """Give each point at least the replicates that it has."""
-        del before, points
-        n_stored, point_of_first = Counter[int](), dict[str, int]()
-        for row in rows:
-            n_stored[row.point] += 1
-            if row.replicate == 0:
-                point_of_first[row.run_key] = row.point
-        had = {key: n_stored[point] for key, point in point_of_first.items()}
-        counts = [max(len(runs), had.get(runs[0].run_key, 0)) for runs in first.runs.by_point]
-        return self.plan(Round(first.points, counts))
 
     def next_round(self, so_far: History) -> Round:
         """Give more replicates to the points that need them."""
@@ -92,32 +79,6 @@ class UntilMethod(Method):
                 )
             ),
         )
-
-    def answer(self, so_far: History, question: Question) -> Findings:
-        """Return the answer of the design."""
-        return self._design.answer(so_far, question)
-
-    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
-        """Return that of the design."""
-        return self._design.sensitivity(so_far, metrics)
-
-    def provisional(self, so_far: History) -> ReportTable | None:
-        """Return the table of the design."""
-        return self._design.provisional(so_far)
-
-    @property
-    def most_replicates(self) -> int:
-        """The rule's maximum."""
-        return self._until.maximum
-
-    def check_run_limit(self, n_points: int, remark: str = "") -> None:
-        """Check the runs that the maximum allows."""
-        super().check_run_limit(n_points, remark or " at most (experiment.until.maximum)")
-
-    def plan_notes(self, n_runs: int) -> list[Note]:
-        """Say that more runs may follow."""
-        more = f"at first, at most {self._until.maximum} replicates of a point"
-        return [Note("runs", f"{n_runs} of {self.config.simulation.steps} steps {more}")]
 
     def _rule_in_words(self) -> Sentence:
         until, source = self._until, "Kim and Nelson 2001"

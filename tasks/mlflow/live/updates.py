@@ -134,7 +134,7 @@ class LiveUpdates:
                 update = Update(
                     name=session.name,
                     tracking=session.config.tracking,
-                    has_means=method_of(session.config).is_sample,
+                    has_means=method_of(session.config).traits.is_sample,
                     n_planned=changes.n_planned,
                     changed=changes.take(),
                 )

@@ -10,8 +10,8 @@ import quorumlab
 from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.base import Round
-from quorumlab.sim_core.methods.choice import first_plan, method_of
+from quorumlab.sim_core.methods.choice import first_plan, planner_of
+from quorumlab.sim_core.methods.history import Round
 from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import ran, shared_project, write
 
@@ -49,7 +49,7 @@ def runs_by(way, key, values, *overrides):
     config, points = compose_study([*overrides, *own], multirun=True)
     if way == "calibration":  # its first round only tries the median
         later = Round(points, draws=[{key: value} for value in values])
-        return [run.spec for run in method_of(config).plan(later).runs]
+        return [run.spec for run in planner_of(config).plan(later).runs]
     return [run.spec for run in first_plan(config, points).runs]
 
 

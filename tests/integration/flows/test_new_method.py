@@ -18,8 +18,9 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.methods import choice
-from quorumlab.sim_core.methods.chosen_points import ChoosesPoints
+from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import Round
+from quorumlab.sim_core.methods.kind import Kind
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.commands.inline import call
@@ -28,7 +29,7 @@ from tests.support.own_models.scripted_model import install
 ANSWER, WARNING = "y is 0 between 1.375 and 1.4375", "there may be further roots"
 
 
-class Bisection(ChoosesPoints):
+class Bisection(Method):
     """Finds where y rises through 0, for x from 0 to 2."""
 
     @classmethod
@@ -82,7 +83,7 @@ def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatc
 
     calls, next_round = [], Bisection.next_round
     install(monkeypatch, model)
-    monkeypatch.setattr(choice, "METHODS", [Bisection, *choice.METHODS])
+    monkeypatch.setattr(choice, "KINDS", [Kind(Bisection), *choice.KINDS])
     monkeypatch.chdir(tmp_path)
     study = "model=scripted", "experiment.name=root", "experiment.replicates=1", "executor=inline"
     with monkeypatch.context() as patch:

@@ -14,8 +14,8 @@ from quorumlab.sim_core.built_in.engine.settings import NetworkConfig
 from quorumlab.sim_core.built_in.engine.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.choice import first_plan, method_of
+from quorumlab.sim_core.methods.choice import first_plan, planner_of
+from quorumlab.sim_core.methods.planner import Planner
 from quorumlab.sim_core.system.machine.operating_system import MIB
 from quorumlab.tasks.execution.capacity import n_workers, refuse_what_does_not_fit
 
@@ -71,14 +71,14 @@ def test_partitioned_network_uses_several_workers_for_one_run() -> None:
 
 
 def test_very_many_points_must_fit_into_memory() -> None:
-    def method(megabytes: int) -> Method:
+    def planner(megabytes: int) -> Planner:
         settings = {"experiment": {"replicates": 1}, "limits": {"max_estimated_mb": megabytes}}
-        return method_of(NetworkExperiment.model_validate(settings))
+        return planner_of(NetworkExperiment.model_validate(settings))
 
-    method(1_000).check_run_limit(100_000)
+    planner(1_000).check_run_limit(100_000)
     with pytest.raises(ConfigurationError, match=r"500,000 points need .* limits.max_estimated_mb"):
-        method(1_000).check_run_limit(500_000)
-    method(32_000).check_run_limit(500_000)
+        planner(1_000).check_run_limit(500_000)
+    planner(32_000).check_run_limit(500_000)
 
 
 def test_more_runs_than_the_limit_are_refused() -> None:

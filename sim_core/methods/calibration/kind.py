@@ -1,0 +1,88 @@
+"""The parts of a calibration beside its method."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NoReturn
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.uncertainty.inputs import factor_in_words
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.calibration.method import CalibrationMethod
+from quorumlab.sim_core.methods.continuation import Continuation
+from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.narrator import Narrator
+from quorumlab.sim_core.methods.planner import Planner
+from quorumlab.sim_core.methods.questions import Questions
+from quorumlab.sim_core.model_interface.model import Note
+
+
+class CalibrationPlanner(Planner):
+    """Makes the key from the settings, so that it is the same in every round."""
+
+    def rule_in_key(self) -> dict[str, Any]:
+        """Return what decides the rounds, and how many runs they have."""
+        return {"calibrate": self.config.calibrate.identity(), "runs": self.config.calibrate.runs}
+
+    @property
+    def most_replicates(self) -> int:
+        """The runs of all rounds."""
+        return self.config.calibrate.runs
+
+
+class CalibrationContinuation(Continuation):
+    """A calibration may get more runs."""
+
+    description = "it is a calibration"
+    can_add = "runs"
+    size_key = "calibrate.runs"
+
+    def conflicts(self, before: Continuation) -> list[str]:
+        """Refuse fewer runs too."""
+        conflicts, had = super().conflicts(before), before.planner.most_replicates
+        if not conflicts and had > self.planner.most_replicates:
+            return [f"it has calibrate.runs={had} already"]
+        return conflicts
+
+
+class CalibrationQuestions(Questions):
+    """The runs of a calibration cannot be compared."""
+
+    def comparable(self, records: Sequence[RunRecord], name: str) -> NoReturn:
+        """Refuse, and say what to do instead."""
+        del records
+        raise ConfigurationError(
+            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
+            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
+        )
+
+
+class CalibrationNarrator(Narrator):
+    """Says how the data are read, so that a misreading shows before the runs are spent."""
+
+    command = "calibrate"
+
+    def plan_notes(self, n_runs: int) -> list[Note]:
+        """Add the priors, and how the data are read."""
+        settings = self.config.calibrate
+        priors = (f"{key}: {factor_in_words(prior)}" for key, prior in settings.factors.items())
+        data = settings.observed()
+        return [
+            *super().plan_notes(n_runs),
+            *(Note("prior", text) for text in priors),
+            Note("data", data.account),
+            *(Note("note", str(doubt), is_warning=True) for doubt in data.doubts),
+        ]
+
+    def opening_note(self) -> str:
+        """Say how the data are read."""
+        return f"{self.config.calibrate.data}: {self.config.calibrate.observed().account}"
+
+
+CALIBRATION = Kind(
+    CalibrationMethod,
+    CalibrationPlanner,
+    CalibrationContinuation,
+    CalibrationQuestions,
+    CalibrationNarrator,
+)

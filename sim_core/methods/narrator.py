@@ -1,0 +1,32 @@
+"""What the terminal says about a study before and between its rounds."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.model_interface.model import Note
+
+
+class Narrator:
+    """The words for a study that has nothing special to say."""
+
+    command: ClassVar[str] = "run"
+    """The command of quorumlab that starts this kind of study."""
+
+    def __init__(self, method: Method) -> None:
+        self.method, self.config = method, method.config
+
+    def plan_notes(self, n_runs: int) -> list[Note]:
+        """Return what a dry run says about the runs."""
+        return [Note("runs", f"{n_runs} of {self.config.simulation.steps} steps")]
+
+    def opening_note(self) -> str:
+        """Return what to tell the user before the first round, if anything."""
+        return ""
+
+    def progress(self, so_far: History) -> tuple[str, int] | None:
+        """Return a line to show after a round, and about how many runs are left."""
+        del so_far
+        return None

@@ -1,0 +1,67 @@
+"""Answer the questions that a user puts to a study's runs, apart from the study's own conclusion.
+
+`quorumlab compare` and `Results.report` ask `answer`, `quorumlab sensitivity` asks `sensitivity`, and
+`quorumlab status` and the progress display ask `provisional`. None of these needs the model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
+from quorumlab.sim_core.findings.of_points import compared
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.history import History
+
+
+class Questions:
+    """The answers for a study whose points can be compared as they are."""
+
+    def __init__(self, method: Method) -> None:
+        self.method, self.config = method, method.config
+
+    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+        """Return those runs of the study `name` on which its points can be compared.
+
+        Raises:
+            ConfigurationError: its runs are no sample.
+        """
+        del name
+        return records
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Return what the runs say to a user's own question, with a `comparison`.
+
+        Raises:
+            UserError: the runs cannot be compared, or a point or a metric is unknown.
+        """
+        records, time = self.comparable(so_far.records, so_far.name), self.config.output.time
+        means = so_far.results.points if records is so_far.records else ()
+        return compared(so_far.ledger, so_far.labels, records, question, time, means)
+
+    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
+        """Return how much each factor or uncertain input matters, with the document `SENSITIVITY`.
+
+        Raises:
+            UserError: the design cannot show that, or runs are missing.
+        """
+        question = replace(Question.of(self.config), tradeoff=None)
+        if not question.one_at_a_time and not question.over_draws:
+            raise UserError(
+                f"experiment {so_far.name} has design={self.config.design.kind}; sensitivity needs points "
+                "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
+            )
+        question = replace(question, metrics=tuple(metrics) or question.metrics)
+        return findings_of_inputs(compare(so_far.records, so_far.labels, question))
+
+    def provisional(self, so_far: History) -> ReportTable | None:
+        """Return a table of the means so far, if the study has one. It claims nothing."""
+        del so_far
+        return None

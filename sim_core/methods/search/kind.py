@@ -1,0 +1,118 @@
+"""The parts of a search beside its method."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any
+
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.methods.chosen_points import ChosenPointsContinuation, ChosenPointsPlanner
+from quorumlab.sim_core.methods.continuation import Continuation
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.narrator import Narrator
+from quorumlab.sim_core.methods.questions import Questions
+from quorumlab.sim_core.methods.search.method import MAY_CHANGE, SearchMethod, trials_so_far
+from quorumlab.sim_core.methods.search.trials import aim_of
+from quorumlab.sim_core.methods.search.wording import (
+    progress_line,
+)
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.schema import dump_for_key
+
+
+class SearchPlanner(ChosenPointsPlanner):
+    """Gives a search the name that every release has given it."""
+
+    def name_key(self, key: str) -> str:
+        """Return the hash of all releases. More trials leave it as it is."""
+        del key
+        config = self.config
+        return content_hash(
+            {
+                "base": {**result_relevant(config.model_part()), "steps": config.simulation.steps},
+                "search": dump_for_key(config.optimise, exclude=MAY_CHANGE),
+                "seed": config.experiment.seed,
+                "replicates": config.experiment.replicates,
+                "model": load_model(config.model).version(),
+            }
+        )
+
+
+class SearchContinuation(ChosenPointsContinuation):
+    """A search may get more trials."""
+
+    description = "it is a search"
+    can_add = "trials"
+
+    def changes(self, before: Continuation) -> dict[str, Any]:
+        """Add the settings of the groups' choices. A later release may have given them more keys."""
+        old, new = (_choice_settings(each.config) for each in (before, self))
+        differing = {key: value for key, value in old.items() if new.get(key, value) != value}
+        return super().changes(before) | differing
+
+    def continued(
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Iterable[RunRow]
+    ) -> Plan:
+        """Keep the values of a trial that had a factor's default, if that has changed."""
+        old, new = (each.model_dump(mode="json") for each in (before, self.config))
+        sections = (key.partition(".")[0] for key in self.config.optimise.factors)
+        changed = {key: old[key] for key in sections if old[key] != new[key]}
+        kept = [Point(label=each.label, settings=changed | each.settings) for each in points]
+        return super().continued(first, before, kept, rows)
+
+
+class SearchQuestions(Questions):
+    """Compares the trials of a search."""
+
+    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+        """Return the replicates that all trials have. The fresh ones only confirm the winner."""
+        del name
+        return [run for run in records if run.replicate < self.config.experiment.replicates]
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Compare the trials. If the question is that of the search, so is the answer."""
+        aim = aim_of(self.config, so_far.results.meanings)
+        found = super().answer(so_far, replace(question, with_effects=False))
+        is_own = question.metrics == self.config.comparison.metrics or (
+            directed(question.metrics) in ({aim.metric: None}, {aim.metric: aim.better})
+        )
+        if question.baseline or not is_own:
+            return found
+        own = self.method.conclude(so_far)
+        return replace(found, answer=own.answer, short_answer=own.short_answer, charts=own.charts)
+
+
+class SearchNarrator(Narrator):
+    """Reports the best trial after each batch."""
+
+    command = "optimise"
+
+    def progress(self, so_far: History) -> tuple[str, int]:
+        """Count the trials, and name the best."""
+        (search, trials), wanted = trials_so_far(self.config, so_far), self.config.optimise.trials
+        n_left = max(0, wanted - len(trials)) * self.config.experiment.replicates
+        return progress_line(search.aim, trials, wanted), n_left
+
+
+def _choice_settings(config: ExperimentConfig) -> dict[str, Any]:
+    settings = config.optimise
+    return {
+        f"{key} of {name}": value
+        for group, choices in settings.choices.items()
+        for name, values in choices.items()
+        for key, value in flatten(values, group).items()
+        if key not in settings.factors
+    }
+
+
+SEARCH = Kind(SearchMethod, SearchPlanner, SearchContinuation, SearchQuestions, SearchNarrator)

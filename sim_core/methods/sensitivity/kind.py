@@ -1,0 +1,54 @@
+"""The parts of a sensitivity analysis beside its method."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.planner import Planner
+from quorumlab.sim_core.methods.sensitivity.method import SensitivityMethod
+from quorumlab.sim_core.methods.sweep.kind import SweepContinuation, SweepQuestions
+from quorumlab.sim_core.metrics.meanings import directed
+
+
+class SensitivityContinuation(SweepContinuation):
+    """The rules are those of a sweep."""
+
+    description = "it is a sensitivity analysis"
+
+
+class SensitivityQuestions(SweepQuestions):
+    """The effects of factors come from the indices."""
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Compare the points. Their effects are left to the indices, which this design is made for."""
+        return super().answer(so_far, replace(question, with_effects=False))
+
+    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
+        """Return the indices of some metrics, from the replicates that all points have."""
+        from quorumlab.sim_core.methods.sensitivity import stored, wording  # they import pandas
+
+        found = stored.sensitivity_of(so_far.experiment, so_far.results, list(directed(metrics)))
+        if metrics and found.left_out:
+            raise UserError("; ".join(f"{metric}: {why}" for metric, why in found.left_out.items()))
+        answer = wording.sensitivity_answer(found, len(found.metrics))
+        size = (
+            f"{found.design.kind}: {found.design.samples} samples, {found.n_points} points, "
+            f"{found.n_replicates} replicates of each"
+        )
+        return Findings(
+            replace(answer, notes=(*answer.notes, size)),
+            short_tables=list(wording.sensitivity_tables(found)),
+            documents={SENSITIVITY: found.to_json()},
+        )
+
+
+SENSITIVITY_ANALYSIS = Kind(
+    SensitivityMethod, Planner, SensitivityContinuation, SensitivityQuestions
+)

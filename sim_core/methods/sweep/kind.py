@@ -1,0 +1,63 @@
+"""The parts of a sweep beside its method."""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.analysis.comparison.factors import points_of
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import effects_alone
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
+from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.findings.of_points import FEW_ROWS
+from quorumlab.sim_core.findings.point_tables import main_means
+from quorumlab.sim_core.findings.sweep_tables import glance_at
+from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.methods.continuation import Continuation
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.planner import Planner
+from quorumlab.sim_core.methods.questions import Questions
+from quorumlab.sim_core.methods.sweep.method import SweepMethod
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.runs.run_row import State
+
+
+class SweepContinuation(Continuation):
+    """A sweep may get more points, replicates and steps."""
+
+    description = "it is a sweep"
+
+    def conflicts(self, before: Continuation) -> list[str]:
+        """Refuse fewer replicates too."""
+        conflicts, had = super().conflicts(before), before.config.experiment.replicates
+        if not conflicts and had > self.config.experiment.replicates:
+            return [f"it has {had} replicates already"]
+        return conflicts
+
+
+class SweepQuestions(Questions):
+    """A sweep can show its means while it runs."""
+
+    def provisional(self, so_far: History) -> ReportTable | None:
+        """Return the means of a grid or of named points."""
+        is_sampled = isinstance(self.config.design, SampledDesign)
+        if is_sampled or len(so_far.labels) < 2 or not so_far.results.main_metrics:
+            return None
+        if not self.config.comparison.metrics:
+            so_far = so_far.with_outcomes()
+        points = points_of(so_far.labels, so_far.records)
+        layout, known = layout_of(points), metric_names(so_far.records)
+        metrics = tuple(name for name in directed(self.config.comparison.metrics) if name in known)
+        is_grid = layout is not None and layout.is_grid
+        if is_grid and (sweep := effects_alone(points, so_far.records, Question(metrics=metrics))):
+            table = glance_at(sweep, {})
+        elif len(points) <= FEW_ROWS:
+            (table,) = main_means(so_far.results)
+            table = table._replace(optional=table.heads[:1:-1])
+        else:
+            return None
+        n_finished = sum(record.state == State.FINISHED for record in so_far.records)
+        return table._replace(title=f"Provisional, after {n_finished:,} runs. {table.title}")
+
+
+SWEEP = Kind(SweepMethod, Planner, SweepContinuation, SweepQuestions)

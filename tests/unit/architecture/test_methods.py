@@ -1,0 +1,29 @@
+"""A kind of study stays small: a handful of members, and parts with one concern each."""
+
+from dataclasses import fields
+
+import pytest
+
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.choice import KINDS
+from quorumlab.sim_core.methods.kind import Kind
+from quorumlab.sim_core.methods.until.kind import UNTIL
+
+REQUIRED = {"applies_to", "next_round", "conclude"}
+OPTIONAL = {"traits", "identity", "first_round", "is_complete"}
+
+
+def members(owner: type) -> set[str]:
+    return {name for name in dir(owner) if not name.startswith("_")}
+
+
+def test_method_has_three_required_members_and_few_others():
+    assert Method.__abstractmethods__ == REQUIRED
+    assert members(Method) - {"stored_round"} == REQUIRED | OPTIONAL
+
+
+@pytest.mark.parametrize("kind", [*KINDS, UNTIL], ids=lambda kind: kind.method.__name__)
+def test_no_kind_adds_a_member_that_the_engine_could_come_to_rely_on(kind):
+    default = Kind(Method)
+    for part in fields(Kind):
+        assert members(getattr(kind, part.name)) == members(getattr(default, part.name))
