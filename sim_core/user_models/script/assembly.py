@@ -63,14 +63,15 @@ class Definition(NamedTuple):
 def _definition(name: str) -> Definition | None:
     """Return what a name stands for. Only the modules that a script needs are parsed."""
     for module in (each for each in MODULES if name in vars(each)):
-        if (node := _nodes_of(module).get(name)) is None:
+        node = _nodes_of(module).get(name)
+        if node is None:
             continue
         if isinstance(node, ast.ImportFrom):
             return Definition(f"from {node.module} import {name}", set(), None)
         first = min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
-        code = "\n".join(_lines_of(module)[first - 1 : node.end_lineno])
+        source = "\n".join(_lines_of(module)[first - 1 : node.end_lineno])
         needs = _globals_in(node.value if isinstance(node, ast.Assign) else node)
-        return Definition(code, needs, (MODULES.index(module), first))
+        return Definition(source, needs, (MODULES.index(module), first))
     return None
 
 
@@ -128,7 +129,10 @@ def assembled(heading: str, constants: Sequence[str], body: Sequence[str]) -> st
     used, pending = set[str](), _globals_in(ast.parse(main))
     while pending:
         used |= pending
-        known |= {name: found for name in pending if (found := _definition(name))}
+        for name in pending:
+            definition = _definition(name)
+            if definition is not None:
+                known[name] = definition
         pending = {name for each in known.values() for name in each.needs} - used
     imports = [f"import {name}" for name in sorted(used & sys.stdlib_module_names - known.keys())]
     imports += sorted(each.source for each in known.values() if each.place is None)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import keyword
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from quorumlab.sim_core.text.infinity import as_literal
@@ -21,14 +21,19 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 Lines = Iterator[str]
 MAX_REPORTED_STEPS = 200
+"""The script of a longer run prints only every nth step."""
 NOTE_PROGRESS = "earlier = progress(model)"
 SEEDING = {
-    "random": "random.seed({seed})",
-    "numpy.random": "numpy.random.seed({seed})",
-    "torch": "torch.manual_seed({seed})",
-    "numba": "seed_numba({seed}, {second})",
-    "ciw": "state = random.getstate(); ciw.seed({seed}); random.setstate(state)",
+    "random": ["random.seed({seed})"],
+    "numpy.random": ["numpy.random.seed({seed})"],
+    "torch": ["torch.manual_seed({seed})"],
+    "numba": ["seed_numba({seed}, {second})"],
+    # Ciw's function also seeds `random`, which has a seed of its own.
+    "ciw": ["state = random.getstate()", "ciw.seed({seed})", "random.setstate(state)"],
 }
+"""The lines that seed each global generator."""
+IN_RESULT = ("result", "{'result': result}")
+"""The places of a returned value: its parts have names, or it is the one metric `result`."""
 
 
 @dataclass(frozen=True)
@@ -44,12 +49,13 @@ class Found:
 
 @dataclass(frozen=True)
 class MainFunction:
-    """Writes the lines for one run. `spelled` has the model's arguments as code."""
+    """Writes the lines for one run. Benchmarks and `replay --pdb` override how results are reported."""
 
     settings: ExternalSettings
     loaded: LoadedModel
     request: Request
     spelled: Values
+    """The model's imports and its call as Python source. Empty for a script, command or program."""
     found: Found
     steps: int
 
@@ -58,90 +64,91 @@ class MainFunction:
         yield from self._preparation()
         yield from self._run()
 
+    # Before the model starts
+
     def _preparation(self) -> Lines:
         if self.request.get("intervention", {}).get("apply"):
-            yield "start_folder = os.getcwd()"
+            yield "start_folder = os.getcwd()"  # the model may leave it before the policy is loaded
         if binding_of(self.settings).is_python:
             yield from self._load_and_seed()
+            yield from self._seed_mesa()
         elif self.settings.python:
             yield "use_this_python()"
-        if file := self.settings.collect.file:
+        file = self.settings.collect.file
+        if file:  # the run's file is the one that is new or changed afterwards
             yield f"pattern = os.path.join(glob.escape(os.getcwd()), {file!r})"
             yield "before = files_like(pattern)"
 
-    def _run(self) -> Lines:
-        binding = binding_of(self.settings)
-        by_kind = {
-            "command": self._command,
-            "program": self._program,
-            "script": self._script,
-            "steps": self._steps,
-        }
-        is_agentpy_stepped = binding.kind == "agentpy" and not binding.method
-        yield from by_kind.get(binding.kind, self._agentpy if is_agentpy_stepped else self._call)()
-
-    def _report(self, places: list[str], length: str = "") -> Lines:
-        if self.settings.collect.file:
-            yield "flush_files()"
-            yield "((path, _),) = files_like(pattern) - before"
-            places = [f"*in_file(path, {self.settings.collect.names!r}{self._patterns()})", *places]
-        yield self._last_line(places, length)
-
-    def _last_line(self, places: list[str], length: str) -> str:
-        return f"report({', '.join(['METRICS', *places, *[f'length={length}'] * bool(length)])})"
-
     def _load_and_seed(self) -> Lines:
-        spelled, seed, libraries = (
-            self.spelled,
-            self.request["seed"],
-            self.loaded.description["libraries"],
-        )
-        names = ["random", *(["numpy.random"] if self.loaded.description["may_use_numpy"] else [])]
-        names += [name for name in ("torch", "numba", "ciw") if name in libraries]
-        is_shared, is_passed = self.request["seeding"] == "shared", self.request["is_seed_passed"]
-        derived = {name: seed if is_shared else derived_seed(seed, name) for name in names}
-        seeds = derived | ({} if is_passed else {name: seed for name in names if name in PLAIN})
-        imports = [f"import {name}" for name in names if name not in ("random", "numba")]
+        """Yield the lines that import the model and seed the global generators."""
+        spelled, seeds = self.spelled, self._derived_seeds()
+        if not self.request["is_seed_passed"]:
+            seeds |= {name: self.request["seed"] for name in seeds if name in PLAIN}
+        imports = [f"import {name}" for name in seeds if name not in ("random", "numba")]
         if spelled:
             yield f"sys.argv[:] = [{spelled['location']!r}]"
             first, *others = spelled["folders"]
             yield f"sys.path.insert(0, os.path.abspath({first!r}))"
-            yield from (f"sys.path.append(os.path.abspath({folder!r}))" for folder in others)
+            for folder in others:
+                yield f"sys.path.append(os.path.abspath({folder!r}))"
+            # Such a run imports the model anew, after seeding, so its import may draw numbers.
             if self.request["has_edits"] or not self.loaded.description["known"]["is_shared"]:
-                yield from (*imports, *_seeding(seeds))
+                yield from imports
+                yield from _seeding(seeds)
                 imports = []
             yield from spelled["imports"]
             yield "gc.freeze()  # only for speed: the collector skips what the imports have made"
         yield from imports
-        yield from _seeding(
-            {k: v for k, v in seeds.items() if k not in spelled.get("drawn_at_import", ())}
-        )
-        if (first_seed := self.found.mesa_seed) is None:
+        # Seeding a generator again would repeat the numbers that the import has drawn from it.
+        drawn = spelled.get("drawn_at_import", ())
+        yield from _seeding({name: seed for name, seed in seeds.items() if name not in drawn})
+
+    def _derived_seeds(self) -> dict[str, int]:
+        """Return the seed of each global generator, for a run whose own seed goes elsewhere."""
+        description, seed = self.loaded.description, self.request["seed"]
+        names = ["random"]
+        if description["may_use_numpy"]:
+            names.append("numpy.random")
+        names += [name for name in ("torch", "numba", "ciw") if name in description["libraries"]]
+        if self.request["seeding"] == "shared":
+            return dict.fromkeys(names, seed)
+        return {name: derived_seed(seed, name) for name in names}
+
+    def _seed_mesa(self) -> Lines:
+        """Yield the lines that seed the Mesa models which get no seed from the user's code."""
+        first_seed, seed = self.found.mesa_seed, self.request["seed"]
+        if first_seed is None:
             return
-        if first_seed != seed or is_shared:
+        if first_seed != seed or self.request["seeding"] == "shared":
             yield f"seed_mesa({first_seed}, {seed})"
             return
+        others = {name: own for name, own in self._derived_seeds().items() if name in PLAIN}
         yield "def seed_globals():  # Mesa gets the run's seed, so these get others"
-        yield from (
-            f"    {line}" for line in _seeding({k: v for k, v in derived.items() if k in PLAIN})
-        )
+        yield from _indented(_seeding(others))
         yield f"seed_mesa({seed}, {seed}, seed_globals)"
 
-    def _patterns(self) -> str:
-        patterns = self.settings.collect.patterns
-        return f", {patterns!r}" if patterns else ""
+    # The run, for each kind of model
 
-    def _in_text(self, text: str) -> str:
-        return f"in_text({text}{self._patterns()})"
-
-    def _attributes(self, holder: str) -> list[str]:
-        names = self.settings.collect.attributes
-        return [f"attributes({holder}, {names!r})"] if names else []
+    def _run(self) -> Lines:
+        binding = binding_of(self.settings)
+        if binding.kind == "command":
+            return self._command()
+        if binding.kind == "program":
+            return self._program()
+        if binding.kind == "script":
+            return self._script()
+        if binding.kind == "steps":
+            return self._steps()
+        if binding.kind == "agentpy" and not binding.method:
+            return self._agentpy()
+        return self._call()
 
     def _command(self) -> Lines:
         command, variables = command_of(self.settings.program, self.request)
-        yield f"printed = shell({', '.join([repr(command), *(f'{k}={v!r}' for k, v in variables.items())])})"
-        yield from self._report([] if self.settings.collect.file else [self._in_text("printed")])
+        keywords = [f"{name}={value!r}" for name, value in variables.items()]
+        yield "printed = " + call_text("shell", repr(command), *keywords)
+        places = [] if self.settings.collect.file else [self._in_text("printed")]
+        yield from self._report(places)
 
     def _program(self) -> Lines:
         request = {key: self.request.get(key) for key in REQUEST_KEYS}
@@ -150,128 +157,131 @@ class MainFunction:
         yield f"    if not result.get('done') and {self._is_reported()}:"
         yield "        report_step(step, METRICS, result['metrics'], {'result': result['metrics']})"
         if self.steps < self.request["steps"]:
-            yield from (f"    if step >= {self.steps}:", "        break")
+            yield f"    if step >= {self.steps}:"
+            yield "        break"
         yield "report(METRICS, result['metrics'], {'result': result['metrics']})"
 
     def _script(self) -> Lines:
-        notebook = ", NOTEBOOK" if self.request["notebook"] else ""
+        collect, arguments = self.settings.collect, [repr(self.settings.program)]
+        if self.request["notebook"]:
+            arguments.append("NOTEBOOK")
         yield "with capturing() as printed:"
-        yield f"    model = run_as_main({self.settings.program!r}{notebook})"
+        yield "    model = " + call_text("run_as_main", *arguments)
         places = self._attributes("model")
-        if (not places or self.settings.collect.patterns) and not self.settings.collect.file:
-            places += ["model"] if self.found.source == "held" else [self._in_text("printed[0]")]
+        if (not places or collect.patterns) and not collect.file:
+            places.append("model" if self.found.source == "held" else self._in_text("printed[0]"))
         yield from self._report(places)
 
     def _call(self) -> Lines:
-        binding, spelled, source = binding_of(self.settings), self.spelled, self.found.source
+        """Yield the lines of a model that does a whole run in one call."""
+        binding, spelled = binding_of(self.settings), self.spelled
         if binding.kind == "hydra":
             calls = [f"result = run_hydra({spelled['app']}, {spelled['overrides']!r})"]
         elif binding.method:
-            calls = [f"model = {spelled['call']}", f"result = {spelled.get('run', 'model.run()')}"]
+            run = spelled.get("run", "model.run()")
+            calls = [f"model = {spelled['call']}", f"result = {run}"]
         else:
             calls = [f"result = {spelled['call']}"]
         calls.append("result = list(result) if inspect.isgenerator(result) else result")
-        is_printed = source in ("printed", "any") and not self.settings.collect.file
-        yield from (
-            ["with capturing() as printed:", *(f"    {line}" for line in calls)]
-            if is_printed
-            else calls
-        )
-        names = self.settings.collect.names or [
-            name or f"result.{n}" for n, name in enumerate(binding.names)
-        ]
-        places = ["model.reporters"] if binding.kind == "agentpy" else []
-        places += [f"named_parts(result, {names!r})"] if names else []
-        places += (
-            ["*agentpy_tables(result)"] if "agentpy" in self.loaded.description["libraries"] else []
-        )
-        held = ["*held_by(result)", *["*held_by(model)"] * bool(binding.method)]
-        places += held if source == "held" else []
-        places += [
-            "result",
-            "{'result': result}",
-            *self._attributes("model" if binding.method else "result"),
-        ]
-        places += held if source == "any" else []
-        yield from self._report(places + [self._in_text("printed[0]")] * is_printed)
-
-    def _is_reported(self) -> str:
-        every = math.ceil(self.steps / MAX_REPORTED_STEPS)
-        return f"step % {every} == 0" if every > 1 else "step"
-
-    def _intervention(self) -> Lines:
-        if (change := self.request.get("intervention")) is None:
-            return
-        if change["apply"] is not None:
-            values = f", **{as_literal(change['values'])}" if change["values"] else ""
-            lines = [f"function_in({change['apply']!r}, start_folder)(model{values})"]
+        places = self._places_after_call()
+        if self.found.source in ("printed", "any") and not self.settings.collect.file:
+            yield "with capturing() as printed:"
+            yield from _indented(calls)
+            places.append(self._in_text("printed[0]"))
         else:
-            lines = [
-                f"model.{path} = {as_literal(value)}"
-                if path.isidentifier() and not keyword.iskeyword(path)
-                else f"assign(model, {path!r}, {as_literal(value)})"
-                for path, value in assignments(change["values"])
-            ]
-        if lines:
-            yield f"if step == {change['step']}:"
-            yield from (f"    {line}" for line in lines)
+            yield from calls
+        yield from self._report(places)
 
-    def _loop(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
-        yield "step = 0"
-        yield f"while step < {self.steps}{going_on}:"
-        yield from (f"    {line}" for line in (*self._intervention(), *lines, "step += 1"))
-        report = f"report_step({', '.join(['step', 'METRICS', *places])})"
-        is_always = self._is_reported() == "step"
-        yield from (
-            [f"    {report}"]
-            if is_always
-            else [f"    if {self._is_reported()}:", f"        {report}"]
-        )
+    def _places_after_call(self) -> list[str]:
+        binding = binding_of(self.settings)
+        places: list[str] = []
+        if binding.kind == "agentpy":
+            places.append("model.reporters")
+        detected = [name or f"result.{n}" for n, name in enumerate(binding.names)]
+        names = self.settings.collect.names or detected
+        if names:
+            places.append(f"named_parts(result, {names!r})")
+        if "agentpy" in self.loaded.description["libraries"]:
+            places.append("*agentpy_tables(result)")
+        held = ["*held_by(result)"]
+        if binding.method:
+            held.append("*held_by(model)")
+        # What the objects hold comes before the returned value only if the run was read from there.
+        if self.found.source == "held":
+            places += held
+        places += IN_RESULT
+        places += self._attributes("model" if binding.method else "result")
+        if self.found.source == "any":
+            places += held
+        return places
 
     def _steps(self) -> Lines:
-        binding, spelled = binding_of(self.settings), self.spelled
-        has_mesa = "mesa" in self.loaded.description["libraries"]
+        """Yield the lines of a class that is run by `step()`."""
+        spelled = self.spelled
         if "simulator" in spelled:
             yield f"simulator = {spelled['simulator']}"
         yield f"model = {spelled['call']}"
-        step = (
-            f"take_step(model{', simulator' * ('simulator' in spelled)})"
-            if has_mesa
-            else "model.step()"
-        )
         if "call_step" in spelled:
             yield f"call_step = {spelled['call_step']}"
             step = "call_step(model)"
-        named = (
-            f"named = {self._attributes('model')[0]}" if self.settings.collect.attributes else ""
-        )
-        if binding.source == "metrics":
-            reads = ["result = model.metrics()", *filter(None, [named])]
-            places = ["result", "{'result': result}", *["named"] * bool(named)]
-            yield from self._loop(_going_on(binding.stop_when), [step, *reads], places)
-            yield from ("if step == 0:", *(f"    {line}" for line in reads))
-            yield from self._report(places, "step")
-            return
-        places = [
-            "*collected(model)",
-            "getattr(model, 'metrics', None)",
-            "result",
-            *["named"] * bool(named),
-        ]
-        places += ["*recorded(model)"] * (has_mesa and binding.source in (None, "recorder"))
+        elif "mesa" not in self.loaded.description["libraries"]:
+            step = "model.step()"
+        elif "simulator" in spelled:
+            step = "take_step(model, simulator)"
+        else:
+            step = "take_step(model)"
+        if binding_of(self.settings).source == "metrics":
+            yield from self._steps_with_metrics(step)
+        else:
+            yield from self._steps_without_metrics(step)
+
+    def _steps_with_metrics(self, step: str) -> Lines:
+        """Yield the loop of a model that has a method `metrics()`."""
+        reads, places = ["result = model.metrics()"], [*IN_RESULT]
+        if self.settings.collect.attributes:
+            reads += self._read_named()
+            places.append("named")
+        going_on = _going_on(binding_of(self.settings).stop_when)
+        yield from self._loop(going_on, [step, *reads], places)
+        yield "if step == 0:"  # the model was at its end from the start, so nothing was read
+        yield from _indented(reads)
+        yield from self._report(places, "step")
+
+    def _steps_without_metrics(self, step: str) -> Lines:
+        """Yield the loop of a model whose values are in collectors, attributes or what `step()` returns."""
+        binding, reads = binding_of(self.settings), self._read_named()
+        places = ["*collected(model)", "getattr(model, 'metrics', None)", "result"]
+        if reads:
+            places.append("named")
+        if "mesa" in self.loaded.description["libraries"] and binding.source in (None, "recorder"):
+            places.append("*recorded(model)")
         places += ["count_of(model)", "model"]
         yield "result, earlier = None, {}"
-        lines = [NOTE_PROGRESS, f"result = {step}", *filter(None, [named])]
+        lines = [NOTE_PROGRESS, f"result = {step}", *reads]
         yield from self._loop(_going_on(binding.stop_when), lines, places)
-        yield from ("if step == 0:", f"    {named}") if named else ()
-        again = "True" if "*" in binding.read_again else f"name in {list(binding.read_again)!r}"
-        is_behind = "step == 0 or progress(model)[name] == earlier.get(name)"
-        if self.settings.collect.again is False:  # only if it has never collected
-            is_behind = "progress(model)[name] == (0, id(None), id(None))"
+        if reads:
+            yield "if step == 0:"
+            yield from _indented(reads)
         yield "for name, collector in collectors(model).items():"
-        yield f"    if {f'{again} or ' * bool(binding.read_again)}{is_behind}:"
+        yield f"    if {self._needs_last_collection()}:"
         yield "        collect_last(collector, model)"
         yield from self._report(places, "step")
+
+    def _needs_last_collection(self) -> str:
+        """Return the condition under which the collector `name` collects once more after the loop.
+
+        That is so if it has not collected in the last step, or if the binding reads it again.
+        """
+        if self.settings.collect.again is False:  # only if it has never collected
+            is_behind = "progress(model)[name] == (0, id(None), id(None))"
+        else:
+            is_behind = "step == 0 or progress(model)[name] == earlier.get(name)"
+        read_again = list(binding_of(self.settings).read_again)
+        if not read_again:
+            return is_behind
+        if "*" in read_again:
+            return f"True or {is_behind}"
+        return f"name in {read_again!r} or {is_behind}"
 
     def _agentpy(self) -> Lines:
         yield f"model = {self.spelled['call']}"
@@ -281,18 +291,113 @@ class MainFunction:
         yield "model.end()"
         yield from self._report(["model.reporters", *places], "step")
 
+    # The loop of steps
+
+    def _loop(self, going_on: str, lines: list[str], places: list[str]) -> Lines:
+        """Yield a loop around the `lines` of one step. `going_on` is appended to its condition."""
+        yield "step = 0"
+        yield f"while step < {self.steps}{going_on}:"
+        yield from _indented([*self._intervention(), *lines, "step += 1"])
+        report = call_text("report_step", "step", "METRICS", *places)
+        condition = self._is_reported()
+        if condition == "step":  # always true once the step is counted
+            yield f"    {report}"
+        else:
+            yield f"    if {condition}:"
+            yield f"        {report}"
+
+    def _is_reported(self) -> str:
+        """Return the condition under which a step's metrics are printed."""
+        every = math.ceil(self.steps / MAX_REPORTED_STEPS)
+        return f"step % {every} == 0" if every > 1 else "step"
+
+    def _intervention(self) -> Lines:
+        change = self.request.get("intervention")
+        if change is None:
+            return
+        if change["apply"] is not None:
+            arguments = ["model"]
+            if change["values"]:
+                arguments.append("**" + as_literal(change["values"]))
+            lines = [call_text(f"function_in({change['apply']!r}, start_folder)", *arguments)]
+        else:
+            lines = [_assignment(path, value) for path, value in assignments(change["values"])]
+        if lines:
+            yield f"if step == {change['step']}:"
+            yield from _indented(lines)
+
+    # Reading and reporting
+
+    def _report(self, places: list[str], length: str = "") -> Lines:
+        """Yield the last lines. `length` is the variable that has the number of steps, if any."""
+        collect = self.settings.collect
+        if collect.file:
+            yield "flush_files()"
+            yield "((path, _),) = files_like(pattern) - before"
+            in_file = call_text("in_file", "path", repr(collect.names), *self._patterns())
+            places = [f"*{in_file}", *places]
+        yield self._last_line(places, length)
+
+    def _last_line(self, places: list[str], length: str) -> str:
+        arguments = ["METRICS", *places]
+        if length:
+            arguments.append(f"length={length}")
+        return call_text("report", *arguments)
+
+    def _patterns(self) -> list[str]:
+        """Return the argument for `collect.patterns`, or none."""
+        patterns = self.settings.collect.patterns
+        return [repr(patterns)] if patterns else []
+
+    def _in_text(self, variable: str) -> str:
+        return call_text("in_text", variable, *self._patterns())
+
+    def _attributes(self, holder: str) -> list[str]:
+        """Return the place of `collect.attributes`, or none."""
+        names = self.settings.collect.attributes
+        return [f"attributes({holder}, {names!r})"] if names else []
+
+    def _read_named(self) -> list[str]:
+        """Return the line that reads `collect.attributes` into the variable `named`, or none."""
+        return [f"named = {place}" for place in self._attributes("model")]
+
+
+def call_text(function: str, *arguments: str) -> str:
+    """Return the source of a call, given the source of each argument.
+
+    >>> call_text("report", "METRICS", "result", "length=step")
+    'report(METRICS, result, length=step)'
+    """
+    return function + "(" + ", ".join(arguments) + ")"
+
+
+def _indented(lines: Iterable[str]) -> Lines:
+    for line in lines:
+        yield f"    {line}"
+
 
 def _seeding(seeds: dict[str, int]) -> Lines:
     for name, seed in seeds.items():
-        yield from SEEDING[name].format(seed=seed, second=derived_seed(seed, "random")).split("; ")
+        for line in SEEDING[name]:
+            yield line.format(seed=seed, second=derived_seed(seed, "random"))
+
+
+def _assignment(path: str, value: object) -> str:
+    if path.isidentifier() and not keyword.iskeyword(path):
+        return f"model.{path} = {as_literal(value)}"
+    return f"assign(model, {path!r}, {as_literal(value)})"
 
 
 def _going_on(stop_when: str | None) -> str:
+    """Return what `stop_when` adds to the condition of the loop."""
     if stop_when == "never":
         return ""
-    if stop_when is None:
+    if stop_when is None:  # only the boolean False ends the run, not a count that is 0
         return " and str(getattr(model, 'running', True)) != 'False'"
     if stop_when == "not running":
         return " and getattr(model, 'running', True)"
     negation, _, name = stop_when.rpartition(" ")
-    return f" and {'' if negation else 'not '}attributes(model, [{name!r}])[{name!r}]"
+    value = f"attributes(model, [{name!r}])[{name!r}]"
+    if negation:
+        return f" and {value}"
+    return f" and not {value}"

@@ -21,7 +21,12 @@ from quorumlab.sim_core.user_models.request import (
     prepared_request,
 )
 from quorumlab.sim_core.user_models.script.assembly import assembled, taken_names
-from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
+from quorumlab.sim_core.user_models.script.main_function import (
+    Found,
+    Lines,
+    MainFunction,
+    call_text,
+)
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 
 TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
@@ -66,7 +71,8 @@ def spelling(request: Request, ask: Callable[[Request], Iterable[Response]]) -> 
 def written(writer: MainFunction, first_lines: Sequence[str] = ()) -> str:
     """Return the whole script around a main function."""
     constants = [f"METRICS = {writer.found.metrics!r}"]
-    if notebook := writer.request.get("notebook"):
+    notebook = writer.request.get("notebook")
+    if notebook:
         constants.append(f"NOTEBOOK = {_long_text(notebook)}")
     hide = partial(_from_environment, writer.settings)
     calls = (TEXT.sub(hide, line) for line in writer.lines())
@@ -87,27 +93,31 @@ def likely_mesa_seed(
 def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
     """Spell a text without the copied values in it, which a parameter's default may hold."""
     job = settings.hydra.job
-    if (hidden := job.without_secrets(text[0])) == text[0]:
+    hidden = job.without_secrets(text[0])
+    if hidden == text[0]:
         return hidden
-    names = (name for name in sorted(job.env_copy, key=len, reverse=True) if f"${name}" in hidden)
-    return hidden + "".join(f".replace({f'${name}'!r}, os.environ[{name!r}])" for name in names)
+    expression = hidden
+    for name in sorted(job.env_copy, key=len, reverse=True):  # `$KEY` is a part of `$KEY_2`
+        placeholder = f"${name}"
+        if placeholder in hidden:
+            expression += f".replace({placeholder!r}, os.environ[{name!r}])"
+    return expression
 
 
 def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
     """Yield what gives a script the run's environment. Inherited search paths lead into a copy."""
     job = settings.hydra.job
     if job.env_copy and not is_inherited:
-        yield f"expect_variables({', '.join(map(repr, job.env_copy))})"
+        yield call_text("expect_variables", *map(repr, job.env_copy))
     fixed = {k: v for k, v in job.fixed().items() if not (is_inherited and k in SEARCH_PATHS)}
-    yield f"restart_with({fixed!r}, {', '.join(f'{k}={v!r}' for k, v in DEFAULTS.items())})"
+    defaults = [f"{name}={value!r}" for name, value in DEFAULTS.items()]
+    yield call_text("restart_with", repr(fixed), *defaults)
 
 
 def _edits(settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel) -> Lines:
     """Yield the edits of a run's files, the last line first, so that line numbers stay true."""
-    files, version = (
-        loaded.edited_files(settings, binding_of(settings).kind),
-        loaded.checkout.version,
-    )
+    files = loaded.edited_files(settings, binding_of(settings).kind)
+    version = loaded.checkout.version
     edited = edited_files(settings, replicate, loaded)
     changed = {
         name: new
@@ -117,16 +127,15 @@ def _edits(settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
     if changed:
         yield f"top = work_in_a_copy({os.path.relpath(version.root, version.start)!r})"
     for name, content in changed.items():
-        old, new = (
-            files.originals[name].splitlines(keepends=True),
-            content.splitlines(keepends=True),
-        )
+        old = files.originals[name].splitlines(keepends=True)
+        new = content.splitlines(keepends=True)
         path = os.path.relpath(version.root / name, version.start)
-        for tag, *ends in reversed(difflib.SequenceMatcher(None, old, new).get_opcodes()):
+        differences = difflib.SequenceMatcher(None, old, new).get_opcodes()
+        for tag, old_start, old_end, new_start, new_end in reversed(differences):
             if tag != "equal":
-                parts = (b"".join(old[ends[0] : ends[1]]), b"".join(new[ends[2] : ends[3]]))
-                was, now = (part.decode(errors="surrogateescape") for part in parts)
-                yield f"edit(top, {path!r}, line={ends[0] + 1}, old={was!r}, new={now!r})"
+                was = b"".join(old[old_start:old_end]).decode(errors="surrogateescape")
+                now = b"".join(new[new_start:new_end]).decode(errors="surrogateescape")
+                yield f"edit(top, {path!r}, line={old_start + 1}, old={was!r}, new={now!r})"
 
 
 def _long_text(text: str) -> str:
@@ -135,7 +144,6 @@ def _long_text(text: str) -> str:
     >>> _long_text('print("a\\n")\n') == "'''\\\nprint(\"a\\\\n\")\n'''"
     True
     """
-    lines = (
-        repr(f"'\"{line}")[4:-1] for line in text.split("\n")
-    )  # with both quotes, repr escapes '
+    # Given both kinds of quotes, `repr` always escapes the single one. The slice drops them again.
+    lines = (repr("'\"" + line)[4:-1] for line in text.split("\n"))
     return "'''\\\n" + "\n".join(lines) + "'''"
