@@ -57,7 +57,8 @@ def service_advice(place: Workspace) -> Iterator[Advice]:
         yield "high", str(error), "quorumlab up"
         return
     for service in services:
-        if (reason := service.trouble) is not None:
+        reason = service.trouble
+        if reason is not None:
             yield (
                 "high",
                 f"{service.name} {reason}",

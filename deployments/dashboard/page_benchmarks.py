@@ -54,12 +54,14 @@ def show() -> None:
             "that were timed in turns, by `benchmark --against` or by a night."
         )
     for profile in case["profile"].dropna().tail(1):
-        if (graph := ui.workspace().folder / profile / FLAME_GRAPH).is_file():
+        graph = ui.workspace().folder / profile / FLAME_GRAPH
+        if graph.is_file():
             st.subheader("Latest profile")
             st.image(graph.read_text("utf-8"), caption=for_markdown(profile), width="stretch")
 
 
 def _verdict(row: Mapping[str, Any]) -> str | None:
-    if (old := row.get("against")) is None:
+    old = row.get("against")
+    if old is None:
         return None
     return f"{old['verdict']}: {old['time_ratio']:.2f} times as long as in {old['name']}"

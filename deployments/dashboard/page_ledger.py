@@ -115,7 +115,9 @@ def history(proposal: Any, answers: pd.DataFrame) -> pd.DataFrame:
     events: list[tuple[Any, ...]] = [(proposal.step, "proposed", 1, f"node {proposal.proposer}")]
     for (step, event), nodes in answers.groupby(["step", "event"])["node"]:
         names = ", ".join(map(str, nodes.head(MAX_NAMES)))
-        events.append((step, event, len(nodes), f"nodes {names}{', …' * (len(nodes) > MAX_NAMES)}"))
+        if len(nodes) > MAX_NAMES:
+            names += ", …"
+        events.append((step, event, len(nodes), f"nodes {names}"))
     if proposal.outcome != "pending":
         tally = [int(proposal[vote]) for vote in ("accept", "reject", "abstain")]
         detail = "{} accept, {} reject, {} abstain".format(*tally)

@@ -53,7 +53,8 @@ def show() -> None:
     if name is None:
         return
     ui.live(_progress, name)
-    if metrics := ui.query(step_metric_names, name):
+    metrics = ui.query(step_metric_names, name)
+    if metrics:
         metric = st.selectbox("Metric", metrics, key="metric")
         ui.live(_curves, name, metric)
     st.subheader("Resources")

@@ -138,9 +138,8 @@ def _steps(replay: Replay, name: str, key: str, last: int) -> None:
         ui.tile("Links", f"{found.n_links:,}", f"{len(found.links):,} are drawn")
         ui.tile("Blocked signatures", str(len(found.blocked)), "by any node")
     behaviours = found.nodes["behaviour"].value_counts().items()
-    caption = (
-        f"Step {step}: {', '.join(f'{n} {behaviour}' for behaviour, n in behaviours)}. {LEGEND}"
-    )
+    counted = ", ".join(f"{n} {behaviour}" for behaviour, n in behaviours)
+    caption = f"Step {step}: {counted}. {LEGEND}"
     ui.show_chart(draw_network(found.nodes, found.links), caption, key="network")
     if ui.query(recorded_digests, name, key, step) != found.digests:
         st.error("This step does not match its hash in the ledger. Run `quorumlab verify`.")

@@ -48,7 +48,8 @@ def deployed() -> Iterator[None]:
 
     A workspace that does not exist yet has no identity. It is made by the first experiment.
     """
-    if (folder := workspace_folder()).is_dir():
+    folder = workspace_folder()
+    if folder.is_dir():
         mark_flow_run(folder)
     with attending():
         yield
@@ -134,7 +135,8 @@ class _FormListener(ProgressListener):
 
     def registered(self, session: Session) -> None:
         note_flow_run(session.ledger, self._name, session.experiment())
-        if link := live_link(session):
+        link = live_link(session)
+        if link:
             self._log.info("MLflow: %s", link)
 
     def changed(self, found: Findings, session: Session) -> None:

@@ -102,8 +102,10 @@ def _fields(model: Registration) -> dict[str, FormField]:
         while name in RESERVED or name in fields or not name.isidentifier():
             name = f"parameter_{name}"
         own = model.descriptions.get(key, "")
-        text = f"{own and as_sentence(for_markdown(own))} {f'Sets {key}.' * (name != key)}".strip()
-        fields[name] = _parameter_field(model, key, default, text)
+        text = as_sentence(for_markdown(own)) if own else ""
+        if name != key:
+            text += f" Sets {key}."
+        fields[name] = _parameter_field(model, key, default, text.strip())
     change = model.of_intervention()
     for key, default in _flat(change.parameters, change.choices):
         name = f"intervention_{as_name(key).replace('-', '_').replace('.', '_')}"
@@ -165,8 +167,8 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
             [default],
             text,
         )
-    is_code = key.partition(".")[0] in model.in_templates
-    if choices or (isinstance(default, str) and (is_code or not is_word(default))):
+    is_in_template = key.partition(".")[0] in model.in_templates
+    if choices or (isinstance(default, str) and (is_in_template or not is_word(default))):
         one = literal[tuple(each for each in (default, *choices) if each is not None)]
         if {*choices} <= {default}:
             text = f"{text} To offer other values, list them under choices.{model.prefix.removeprefix('parameters.')}{key} in the model's file.".strip()
@@ -175,7 +177,7 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
         kind = type(default).__name__
         if default is None or (kind == "int" and model.types.get(key) == "float"):
             kind = model.types.get(key, kind)
-        one = int | float | bool if is_code else TYPES.get(kind, one)
+        one = int | float | bool if is_in_template else TYPES.get(kind, one)
     annotation = one | Annotated[list[one], MANY]
     if key in model.needed:
         return FormField(f"{model.prefix}{key}", annotation, inspect.Parameter.empty, text)

@@ -34,9 +34,8 @@ class ChoiceOf(NamedTuple):
 
     def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
         """Return a schema that lists them."""
-        choices = set(choices_of(self.group)) - {
-            "external"
-        }  # forms must not run arbitrary programs
+        # A form must not run arbitrary programs, and `external` takes any.
+        choices = set(choices_of(self.group)) - {"external"}
         return core_schema.literal_schema(sorted(choices))
 
 

@@ -167,7 +167,8 @@ def expect_unchanged(
     """
     variables = variables_of(sources) | set(carried)
     for position, source in enumerate(sources):
-        if (found := difference(source, variables)) is not None:
+        found = difference(source, variables)
+        if found is not None:
             if is_from_cells:
                 raise ConfigurationError(
                     f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
@@ -186,7 +187,7 @@ def _how_to_reload(sources: list[Source], name: str) -> str:
     modules = [source.module.__name__ for source in sources]
     hiding = [str(s.cache()) for s in sources if s.is_cache_trusted() and has_other_cache(s)]
     statements = [
-        f"import {', '.join(['importlib', *(['os'] if hiding else [])])}",
+        "import importlib, os" if hiding else "import importlib",
         *(f"os.remove({file!r})" for file in hiding),
         *(f"importlib.reload(importlib.import_module({module!r}))" for module in modules),
         f"from {modules[-1]} import {name.split('.', maxsplit=1)[0]}",

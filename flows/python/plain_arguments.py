@@ -57,7 +57,8 @@ class Arguments:
     _files: ExitStack = field(default_factory=ExitStack)
 
     def __post_init__(self) -> None:
-        if wrong := [word for word in self.overrides if not isinstance(word, str)]:
+        wrong = [word for word in self.overrides if not isinstance(word, str)]
+        if wrong:
             raise ConfigurationError(
                 f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
                 "Pass a model as model=..., and a dictionary as parameters=..."
@@ -95,7 +96,8 @@ class Arguments:
         """
         parameters = Parameters.of(self.parameters)
         words = [_setting(name, v) for name, v in self.settings.items() if v is not None]
-        if seeds := parameters.take_seeds():
+        seeds = parameters.take_seeds()
+        if seeds:
             if self.settings["replicates"] is not None:
                 raise ConfigurationError(
                     f"parameters has {seeds[0]}, whose values are the replicates. Remove it, or replicates"
@@ -125,17 +127,19 @@ class Arguments:
         """
         words, (row, *more) = self.resolved(map(str, factors or ()))
         if more:
+            arguments = "parameters" if self.intervention is None else "parameters and intervention"
             raise ConfigurationError(
-                f"{'parameters' if self.intervention is None else 'parameters and intervention'}: "
-                "expected one value for each. Put what varies into factors"
+                f"{arguments}: expected one value for each. Put what varies into factors"
             )
         return words, row
 
     def _orchestrator(self) -> list[str]:
-        usual = (
-            [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
-        )
-        return usual + [f"orchestrator={self.orchestrator}"] * (self.orchestrator is not None)
+        words = ["orchestrator=none"]
+        if is_in_flow():
+            words = [*worker_overrides(), "orchestrator=prefect"]
+        if self.orchestrator is not None:
+            words.append(f"orchestrator={self.orchestrator}")
+        return words
 
     def _workspace(self) -> list[str]:
         is_among_overrides = "workspace" in map(key_of, self.overrides)
@@ -171,7 +175,10 @@ class Arguments:
         """
         numbers = parameters.columns.keys() - parameters.choices.keys()
         infinite = [name for name in numbers if "inf" in repr(parameters.columns[name])]
-        if not infinite or not (place := self._place()).experiment:
+        if not infinite:
+            return False
+        place = self._place()
+        if not place.experiment:
             return False
         makers = place.stored_configs().get(place.experiment, {}).get("classes", {})
         return any(makers.get(name, LITERAL) != LITERAL for name in infinite)
@@ -196,8 +203,9 @@ def _setting(name: str, value: Any) -> str:
 
 def _expect_once(own: Sequence[str], others: Sequence[str]) -> None:
     for position, word in enumerate(own):
+        key = key_of(word)
         for other in (*own[:position], *others):
-            if overlap([key := key_of(word)], [key_of(other)]):
+            if overlap([key], [key_of(other)]):
                 argument = next((name for name in KEYS if KEYS[name] == key), key.split(".")[0])
                 argument = argument if argument in (*KEYS, "intervention") else "parameters"
                 raise ConfigurationError(

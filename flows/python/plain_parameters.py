@@ -104,7 +104,8 @@ class Parameters:
             raise ConfigurationError(
                 f"parameters: there are more than {MAX_COMBINATIONS:,} points. Use fewer values"
             )
-        if repeated := next((row for row, n in counts.items() if n > 1), None):
+        repeated = next((row for row, n in counts.items() if n > 1), None)
+        if repeated:
             raise ConfigurationError(
                 f"{shortened(listed(repeated))} is there twice. To repeat a point, pass replicates=N. "
                 "To give the model a whole list, put it into another: [[1, 1]]"
@@ -165,9 +166,11 @@ def labels_of(values: Sequence[Any]) -> list[str]:
     groups: dict[str, list[Any]] = {}
     places = []
     for value in values:
-        group = groups.setdefault(label := shortened(_label_of(value)), [])
+        label = shortened(_label_of(value))
+        group = groups.setdefault(label, [])
         identity = repr(value) if _is_literal(value) or _is_number_or_path(value) else id(value)
-        group += [identity] * (identity not in group)
+        if identity not in group:
+            group.append(identity)
         places.append((label, group.index(identity) + 1))
     return [f"{label} #{n}" if len(groups[label]) > 1 else label for label, n in places]
 

@@ -190,7 +190,8 @@ class Results(RunData, ResultCharts):
         return fit
 
     def _analysis(self, name: str, kind: str) -> Any:
-        if (found := self._conclude().analyses.get(name)) is None:
+        found = self._conclude().analyses.get(name)
+        if found is None:
             raise UserError(f"{self.name} is not {kind}")
         return found
 
@@ -387,7 +388,8 @@ class Results(RunData, ResultCharts):
         parts = []
         for label, values in found.percentiles.items():
             columns = {f"p{level:g}": row for level, row in zip(LEVELS, values, strict=True)}
-            if band := found.differences.get(label):
+            band = found.differences.get(label)
+            if band:
                 columns |= {"difference": band.mean, "low": band.low, "high": band.high}
             parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
         return pd.concat(parts, ignore_index=True)

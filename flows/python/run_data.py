@@ -68,7 +68,8 @@ class RunData:
         columns, points = ([each] if isinstance(each, str) else each for each in (columns, points))
         expect_known("point", points or (), self._results.labels)
         tables = RunTables(self.folder.parents[1], self._results.records, name)
-        if n := sum(points is None or run.label in points for run in tables.lacking):
+        n = sum(points is None or run.label in points for run in tables.lacking)
+        if n:
             warn(
                 f"{n:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
                 "run them again with fresh=true",

@@ -35,7 +35,8 @@ def _login() -> dict[str, str]:
         os.environ.get(f"MLFLOW_TRACKING_{name}") for name in ("USERNAME", "PASSWORD")
     )
     if user and password:
-        return {"Authorization": f"Basic {b64encode(f'{user}:{password}'.encode()).decode()}"}
+        login = b64encode(f"{user}:{password}".encode()).decode()
+        return {"Authorization": f"Basic {login}"}
     token = os.environ.get("MLFLOW_TRACKING_TOKEN")
     return {"Authorization": f"Bearer {token}"} if token else {}
 
@@ -56,7 +57,8 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     import httpx
 
     with opened(workspace) as (place, ledger):
-        if (experiment := ledger.experiment(name)) is None:
+        experiment = ledger.experiment(name)
+        if experiment is None:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
     wanted = runs_filter(name, mark)
@@ -107,7 +109,8 @@ def live_link(session: Session) -> str | None:
     import httpx
 
     title, page = group_names(session.experiment())[0], _pages_of(server)
-    if (caller := tracking.caller) is not None:
+    caller = tracking.caller
+    if caller is not None:
         if caller.experiment_id.isdigit():
             return f"{page}/experiments/{caller.experiment_id}/runs?{ONLY_TRAINING}"
         title = caller.experiment_name or title

@@ -37,7 +37,8 @@ def simplify_forms(pool: str) -> None:
                 entrypoint, schema = deployment.entrypoint, deployment.parameter_openapi_schema
                 if not (schema and entrypoint and entrypoint.startswith(OURS)):
                     continue
-                if (plain := plain_form(schema, entrypoint)) != schema:
+                plain = plain_form(schema, entrypoint)
+                if plain != schema:
                     update = DeploymentUpdate.model_validate({"parameter_openapi_schema": plain})
                     client.update_deployment(deployment.id, update)
 
@@ -52,7 +53,8 @@ def plain_form(schema: Schema, entrypoint: str) -> Schema:
     old = OLD_PARAMETERS.get(entrypoint, ())
     fields = schema.get("properties", {})
     plain = schema | {"properties": {n: _plain(f) for n, f in fields.items() if n not in old}}
-    if sections := schema.get("definitions"):
+    sections = schema.get("definitions")
+    if sections:
         plain["definitions"] = {name: _plain_section(each) for name, each in sections.items()}
     return plain
 

@@ -141,7 +141,8 @@ class TemporaryServer(ChildProcess):
 
     def _spare_later_servers(self) -> None:
         """Keep what Prefect's migrations have found or made."""
-        if self._migrates and (file := self._file()) is not None and file.is_file():
+        file = self._file()
+        if self._migrates and file is not None and file.is_file():
             note_migration(file)
             if self._is_new:
                 keep_as_template(file, "prefect", OF_USERS)
@@ -181,7 +182,8 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
     profile = get_current_settings().api.url  # `prefect server start` leaves one behind
     if not is_temporary() or not profile:
         return
-    if reason := _client_failure(api_url(profile)):
+    reason = _client_failure(api_url(profile))
+    if reason:
         warn(
             f"the server of your Prefect profile, {without_logins(profile)}, does not answer: "
             f"{shortened(reason, 200)}. Using a temporary one"
@@ -231,7 +233,8 @@ def expect_server() -> None:
     if not url:  # a user's flow, for which Prefect has started one
         return
     own = next((server for server in _own if server.url == url), None)
-    if reason := own.await_answer() if own else _client_failure(url):
+    reason = own.await_answer() if own else _client_failure(url)
+    if reason:
         raise PrefectUnreachable(place=without_logins(url), reason=shortened(reason, 400))
 
 

@@ -120,7 +120,8 @@ def use_services(folder: Path) -> None:
     if address is None or os.environ.get("PREFECT_API_URL"):
         return
     os.environ["PREFECT_API_URL"] = address
-    if password := password_of(folder):
+    password = password_of(folder)
+    if password:
         os.environ.setdefault(CLIENT, password)
 
 
@@ -212,7 +213,8 @@ def stop(services: Iterable[Service]) -> None:
         group = [service for service in found if (service.name == PREFECT) == is_prefect]
         processes = set(chain.from_iterable(map(_processes_of, group)))
         for service in group:
-            if (process := service.process) is not None:
+            process = service.process
+            if process is not None:
                 with suppress(psutil.NoSuchProcess):
                     process.terminate()
         _, alive = psutil.wait_procs(processes, timeout=STOP_SECONDS)

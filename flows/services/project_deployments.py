@@ -57,9 +57,8 @@ class Deployment:
         for key in ("name", "entrypoint"):
             if not entry.get(key):
                 raise ConfigurationError(f"{key}: this needs a value")
-        if (entry.get("work_pool") or {}).get(
-            "name"
-        ) != POOL:  # its steps may build and push images
+        pool = (entry.get("work_pool") or {}).get("name")
+        if pool != POOL:  # the steps of a deployment for another pool may build and push images
             raise ConfigurationError(
                 f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
             )
@@ -85,7 +84,8 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
         flow.validate_parameters(parameters)
     except ParameterTypeError as error:
         raise ConfigurationError(f"parameters: {error}") from error
-    if check := getattr(inspect.getmodule(flow.fn), OWN_CHECK, None):
+    check = getattr(inspect.getmodule(flow.fn), OWN_CHECK, None)
+    if check:
         check(parameters)
 
 
@@ -102,7 +102,8 @@ def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
         entrypoints.append(known.get("entrypoint"))
         yield Deployment(f"{FILE}: deployment {known.get('name', number)}", entry, content)
     for name in registered_models():
-        if (entrypoint := f"{FORMS}.{name}") not in entrypoints:
+        entrypoint = f"{FORMS}.{name}"
+        if entrypoint not in entrypoints:
             entry = {"name": name, "entrypoint": entrypoint, "work_pool": {"name": POOL}}
             yield Deployment(f"the form of conf/model/{name}.yaml", entry, {})
 

@@ -73,7 +73,8 @@ def register(
     register_crash_detection()
     register_project()
     simplify_forms(POOL)
-    if n_skipped := skip_missed_runs(POOL):
+    n_skipped = skip_missed_runs(POOL)
+    if n_skipped:
         print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
 
 

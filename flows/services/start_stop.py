@@ -81,7 +81,8 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
         UserError: PREFECT_API_URL names another server.
         ServiceUnavailable: a service does not start; those started before it are stopped.
     """
-    if named := os.environ.get("PREFECT_API_URL"):
+    named = os.environ.get("PREFECT_API_URL")
+    if named:
         raise UserError(
             f"PREFECT_API_URL points to another Prefect server: {without_logins(named)}. "
             "Unset it to start a server for this workspace"
@@ -194,7 +195,8 @@ def _await_ray(folder: Path, service: Service, console: Console) -> None:
     end = time.monotonic() + START_SECONDS
     with console.status("waiting for Ray"):
         while service.process is not None and time.monotonic() < end:
-            if (shared := find_shared_ray(folder)) and shared.address:
+            shared = find_shared_ray(folder)
+            if shared and shared.address:
                 return
             time.sleep(POLL_SECONDS)
     lines = Path(service.log).read_text(errors="replace").strip().splitlines() or ["no output"]
@@ -298,8 +300,8 @@ def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
     place = folder.expanduser().absolute()
     call = program_call(_streamlit(str(free_port(port))), {"QUORUMLAB_WORKSPACE": str(place)})
     console.print(f"Dashboard for {place}. Press Ctrl-C to stop it.", soft_wrap=True)
-    code = subprocess.run(**call, check=False).returncode
-    raise DashboardFailed(reason=f"Streamlit ended with exit code {code}, see above")
+    exit_code = subprocess.run(**call, check=False).returncode
+    raise DashboardFailed(reason=f"Streamlit ended with exit code {exit_code}, see above")
 
 
 def stop_services(folder: Path, console: Console) -> None:

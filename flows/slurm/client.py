@@ -59,7 +59,7 @@ def sbatch(options: Sequence[str], script: str) -> str:
 def words_for(job: str) -> list[str]:
     """Return the arguments that name a job."""
     number, _, cluster = job.partition(";")
-    return [number, *[f"--clusters={cluster}"] * bool(cluster)]
+    return [number, f"--clusters={cluster}"] if cluster else [number]
 
 
 def state_of(job: str) -> tuple[str, str]:
@@ -87,9 +87,8 @@ def output_files(job: str) -> list[str]:
     number, *cluster = words_for(job)
     said = _call("scontrol", *cluster, "show", "job", number).stdout
     files = list(dict.fromkeys(re.findall(r"^ *Std(?:Out|Err)=(.+)$", said, re.MULTILINE)))
-    if any(
-        "%" in file for file in files
-    ):  # a pattern such as %N, for a node that is not chosen yet
+    # SLURM leaves a pattern such as %N in the path while it has not chosen the node.
+    if any("%" in file for file in files):
         return []
     return [file for file in files if file != os.devnull]
 

@@ -143,7 +143,8 @@ def as_stored(config: ExperimentConfig, points: Sequence[Point]) -> dict[str, An
 def jobs_of(workspace: Path, name: str | None = None) -> list[Job]:
     """Return the jobs of a workspace or of one experiment, the latest first."""
     files = sorted(_folder_of_jobs(workspace).glob("*/submission.json"), reverse=True)
-    return [job for file in files if name in (None, (job := Job(file.parent)).name)]
+    jobs = [Job(file.parent) for file in files]
+    return [job for job in jobs if name in (None, job.name)]
 
 
 def active_jobs(workspace: Path, name: str | None = None) -> list[Job]:

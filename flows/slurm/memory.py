@@ -57,7 +57,8 @@ def memory_options(given: Sequence[str], run_mb: float = 0.0) -> list[str]:
     if has_chosen or any(name in os.environ for name in CHOSEN_BY):
         return []
     own, _ = _Options().parse_known_args(given)
-    if (n_cpus := _cpus_of_a_node(own)) is None:
+    n_cpus = _cpus_of_a_node(own)
+    if n_cpus is None:
         return []
     needed = math.ceil((FOR_THE_COMMAND_MB + max(FOR_A_WORKER_MB * n_cpus, run_mb)) / n_cpus)
     partitions = client.memory_settings(

@@ -78,12 +78,10 @@ class Node:
             )
         try:
             while ray.poll() is None and not self._stopping.wait(0.5):
-                if (
-                    not has_started
-                    and (has_started := HAS_STARTED in output.read_bytes())
-                    and self._is_head
-                ):
-                    print(READY, flush=True)
+                if not has_started and HAS_STARTED in output.read_bytes():
+                    has_started = True
+                    if self._is_head:
+                        print(READY, flush=True)
         finally:
             _kill_all(mark)
             ray.wait()
@@ -94,20 +92,13 @@ class Node:
         with socket.create_server(("127.0.0.1", 0)) as free:
             client = f"--ray-client-server-port={free.getsockname()[1]}"
         of_head = "--head", f"--port={port}", client, "--include-dashboard=false"
+        of_memory = [f"--memory={memory << 20}"] if memory else []
         return [
-            *(
-                sys.executable,
-                "-P",
-                "-u",
-                "-m",
-                "quorumlab.flows.cli.main",
-                "ray",
-                "start",
-                "--block",
-            ),
+            *(sys.executable, "-P", "-u", "-m", "quorumlab.flows.cli.main"),
+            *("ray", "start", "--block"),
             *(of_head if self._is_head else [f"--address={self._address}"]),
             f"--num-cpus={cpus_of_this_node()}",  # Ray would count the whole machine
-            *[f"--memory={memory << 20}"] * bool(memory),
+            *of_memory,
             "--object-store-memory=200000000",
             *("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"),
         ]

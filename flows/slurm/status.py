@@ -34,8 +34,10 @@ def describe(job: Job) -> str:
         state, place = "of unknown state", f"({error})"
     if state in client.ENDED:
         words = HAS_ENDED.get(state, f"has ended ({state})")
+    elif place.startswith("("):  # why it waits, such as `(Priority)`
+        words = f"is {state.lower()} {place}"
     else:
-        words = f"is {state.lower()} {'on ' * (not place.startswith('('))}{place}"
+        words = f"is {state.lower()} on {place}"
     head = f"{job.name}: SLURM job {number} {words.removesuffix(' (None)')}"
     return "; ".join(filter(None, [head, progress.text, progress.error]))
 
@@ -92,8 +94,10 @@ def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
     name = shlex.join([job.name, *place])
     if job.is_active():
         activity = ActivityFiles(job.workspace).read(job.name)
-        lines += [str(activity)] if activity and " is running " in lines[0] else []
-        lines += [f"to follow it: quorumlab status {name}"] * is_new
+        if activity and " is running " in lines[0]:
+            lines.append(str(activity))
+        if is_new:
+            lines.append(f"to follow it: quorumlab status {name}")
         lines.append(f"to cancel it: {job.cancel_command}")
     else:
         lines += [*about_the_end(job), f"to continue: quorumlab resume {name}"]

@@ -63,7 +63,8 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     options = _options(config, plan, job)
     if own is None:
         client.expect_slurm()
-        if (queued := _queued(config, points, plan.name)) is not None:
+        queued = _queued(config, points, plan.name)
+        if queued is not None:
             return queued
     Preparation.of(load_model(config.model)).prepare(plan.configs)
     job.store(config, points)
@@ -182,7 +183,9 @@ def _wait(job: Job, tell: Callable[[str], object]) -> None:
         if time.monotonic() >= due:
             if not job.is_active():
                 return
-            if (text := describe(job)) != told:
-                tell(told := text)
+            text = describe(job)
+            if text != told:
+                tell(text)
+                told = text
             due, pause = time.monotonic() + pause, min(1.1 * pause, MAX_POLL_SECONDS)
         time.sleep(0.5)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import Binding
 from quorumlab.sim_core.user_models.intervention import values_of
@@ -36,7 +38,8 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
         ("seed", _seed(binding)),
         ("metrics", _metrics(settings, binding)),
     ]
-    if files := [*filter(None, [settings.parameter_file]), *settings.templates]:
+    files = [*filter(None, [settings.parameter_file]), *settings.templates]
+    if files:
         lines.insert(1, ("edited", f"{listed(files)}, in a copy for each run"))
     if settings.intervention:
         lines.append(("change", _change(settings)))
@@ -64,9 +67,9 @@ def _runs_by(settings: ExternalSettings, binding: Binding) -> str:
         return f"one call of {binding.method}(){_guessed(binding, 'kind')}"
     if binding.kind in RUNS_BY:
         return RUNS_BY[binding.kind] + _guessed(binding, "kind")
-    text = f"{settings.simulation.steps:,} x step()" + " (the default)" * (
-        "steps" in binding.guessed
-    )
+    text = f"{settings.simulation.steps:,} x step()"
+    if "steps" in binding.guessed:
+        text += " (the default)"
     if binding.stop_when not in (None, "never"):
         negation, _, name = str(binding.stop_when).rpartition(" ")
         text += f", or until `{name}` is {not negation}{_guessed(binding, 'stop_when')}"
@@ -89,23 +92,30 @@ def _seed(binding: Binding) -> str:
 def _metrics(settings: ExternalSettings, binding: Binding) -> str:
     collect = settings.collect
     named = [f"the attributes {listed(collect.attributes)}"] if collect.attributes else []
-    by_patterns = f"the patterns for {listed([*collect.patterns])} in " * bool(collect.patterns)
     if collect.file or collect.patterns:
-        named.append(
-            by_patterns + (f"the file {collect.file}" if collect.file else "what it prints")
-        )
+        place = f"the file {collect.file}" if collect.file else "what it prints"
+        if collect.patterns:
+            place = f"the patterns for {listed([*collect.patterns])} in {place}"
+        named.append(place)
     if binding.kind == "steps":
         seen = binding.trial.metrics if binding.trial else ()
         others = [] if named and binding.source == "attributes" else [_of_a_step(binding)]
-        return f"{listed(seen)}, " * bool(seen) + f"from {' and '.join([*named, *others])}"
+        return _from(seen, [*named, *others])
     if binding.kind in ("script", "command") and named:
-        return f"from {' and '.join(named)}"
+        return _from((), named)
     names = [name for name in collect.names or binding.names if name]
-    returned = (
-        "what it returns" + " or else holds" * bool(binding.method) + " or prints" * (not named)
-    )
-    text = " and ".join([*named, READ_FROM.get(binding.kind, returned)])
-    return f"{listed(names)}, " * bool(names) + f"from {text}"
+    returned = "what it returns"
+    if binding.method:
+        returned += " or else holds"
+    if not named:
+        returned += " or prints"
+    return _from(names, [*named, READ_FROM.get(binding.kind, returned)])
+
+
+def _from(metrics: Sequence[str], places: Sequence[str]) -> str:
+    """Return the places from which metrics are read, after their names if these are known."""
+    text = "from " + " and ".join(places)
+    return f"{listed(metrics)}, {text}" if metrics else text
 
 
 def _of_a_step(binding: Binding) -> str:
@@ -116,10 +126,8 @@ def _of_a_step(binding: Binding) -> str:
         )
     if binding.source == "collectors":
         guessed = _guessed(binding, "read_again")
-        return (
-            f"Mesa's table, as the model collects it{guessed}"
-            + "; read again at the end" * bool(guessed)
-        )
+        text = f"Mesa's table, as the model collects it{guessed}"
+        return f"{text}; read again at the end" if guessed else text
     return f"{AFTER_EACH_STEP.get(str(binding.source), 'what it reports')} after each step"
 
 

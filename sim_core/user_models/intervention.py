@@ -85,7 +85,8 @@ def completed_section(values: Mapping[str, Any]) -> Values:
         for part in above:
             holder = holder.setdefault(part, {})
         holder[name] = None
-    if isinstance(function := section.get(APPLY), str):
+    function = section.get(APPLY)
+    if isinstance(function, str):
         section[APPLY] = _from_the_project(function)
     return section
 

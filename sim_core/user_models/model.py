@@ -221,7 +221,8 @@ class External(
             del identity["isolation"]
         if settings.seeding != "separate":  # the keys of earlier releases
             del identity["seeding"]
-        if env_set := settings.hydra.job.env_set:
+        env_set = settings.hydra.job.env_set
+        if env_set:
             identity["hydra"] = {"job": {"env_set": dict(env_set)}}
         identity["program"] = name_of(settings.program)
         if not settings.extendable:
@@ -243,7 +244,8 @@ class External(
         settings = with_binding(settings, loaded)
         binding = binding_of(settings)
         signature = loaded.signature(settings)
-        if names := missing(loaded.call(settings), binding, signature):
+        names = missing(loaded.call(settings), binding, signature)
+        if names:
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             text = f"{name_of(settings.program)} needs values: {assignments}"
             if set(names) & set(signature.get("of_step", ())):

@@ -128,7 +128,8 @@ def _changed(defaults: Values, values: Values) -> Values:
     changed = {}
     for name, value in values.items():
         if _merges(defaults.get(name), value):
-            if parts := _changed(defaults[name], value):
+            parts = _changed(defaults[name], value)
+            if parts:
                 changed[name] = parts
         elif name not in defaults or json.dumps(value, sort_keys=True) != json.dumps(
             defaults[name], sort_keys=True
@@ -166,7 +167,8 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
         if is_text and name in owner.get("callables", ()):
             text = f"{key} is the text {{subject}}, but its default is a function or class."
             warnings.append(Doubt("text-for-function", text, (repr(value),)))
-        if doubt := _doubt(name, owner, words):
+        doubt = _doubt(name, owner, words)
+        if doubt:
             doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
     return Call(given, warnings, doubts)
 
@@ -192,7 +194,8 @@ def _doubt(name: str, signature: Values, words: list[str]) -> str | None:
     similar = similar_names(name, known, likeness=SIMILAR)
     if name[-1].isdigit() and not similar:  # the code may build it, as in f"x{i}"
         return None
-    if similar := similar or similar_names(name, words, likeness=SIMILAR):
+    similar = similar or similar_names(name, words, likeness=SIMILAR)
+    if similar:
         return did_you_mean(similar)
     is_open = signature.get("is_data") or signature.get("has_config")
     return None if is_open else "the model's code does not mention it."

@@ -14,7 +14,7 @@ from quorumlab.sim_core.user_models.model_process.generators import derived_seed
 from quorumlab.sim_core.user_models.model_process.messages import Request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
-FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
+SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
 
 
 @lru_cache(maxsize=256)
@@ -83,7 +83,7 @@ def prepared_request(
     of_files = loaded.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
-        "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},
+        "binding": {name: getattr(binding, name) for name in SENT_FIELDS},
         "parameters": {
             k: v for k, v in loaded.call(settings).parameters.items() if k not in of_files
         },
@@ -104,10 +104,12 @@ def prepared_request(
         "has_edits": False,
         "known": None if binding.kind == "script" else loaded.description.get("known"),
     }
-    if (step := settings.intervention.get(STEP)) is not None:
+    step = settings.intervention.get(STEP)
+    if step is not None:
         function, values = settings.intervention.get(APPLY), values_of(settings.intervention)
         request["intervention"] = {"step": step, "apply": function, "values": values}
-    if edits := edited_files(settings, replicate, loaded):
+    edits = edited_files(settings, replicate, loaded)
+    if edits:
         request |= {"edits": edits, "has_edits": True}
     if binding.kind == "script":
         files = loaded.edited_files(settings, binding.kind)

@@ -30,10 +30,8 @@ def signature_of(description: Description, kind: str, method: str, files: Edited
         return own
     found = {**own, "of_files": files.names - set(names_of(own))}
     found["in_templates"] = {field.partition(".")[0] for field in files.fields}
-    found["parameters"], found["objects"] = (
-        dict(own.get("parameters", {})),
-        dict(own.get("objects", {})),
-    )
+    found["parameters"] = dict(own.get("parameters", {}))
+    found["objects"] = dict(own.get("objects", {}))
     for key in ("needed", "others", "unlike_seeds"):
         found[key] = list(own.get(key, ()))
     if _is_read_at_import(description, files):  # so the defaults in the code may follow from them

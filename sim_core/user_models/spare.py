@@ -33,5 +33,6 @@ class Spare:
         self.checkout.close()
 
     def _advance(self, *, is_sent: bool = False) -> None:
-        if (response := self._process.await_pause(is_sent=is_sent)) is not None:
+        response = self._process.await_pause(is_sent=is_sent)
+        if response is not None:
             self.import_seconds += response.get("isolation_seconds", 0.0)

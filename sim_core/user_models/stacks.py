@@ -21,7 +21,7 @@ MAX_PROCESSES = MAX_THREADS = 8
 ANSWER_SECONDS, PAUSE_SECONDS = 2.0, 0.03
 FRAME = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
 ESCAPE = re.compile(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U[0-9a-f]{8})")
-WORKER = "/sim_core/user_models/model_process/"
+OWN_FOLDER = "/sim_core/user_models/model_process/"
 
 
 def stack_below(pid: int, file: Path, copy: str) -> str:
@@ -61,7 +61,7 @@ def _threads(answer: str, cwd: Path) -> Iterator[str]:
         calls = [
             call
             for call in reversed(FRAME.findall(thread))
-            if WORKER not in call[0] and not call[0].startswith("<frozen")
+            if OWN_FOLDER not in call[0] and not call[0].startswith("<frozen")
         ]
         if len(calls) > MAX_FRAMES:  # the first are the model's own, if it is deep in a library
             del calls[MAX_FRAMES // 2 : -MAX_FRAMES // 2]

@@ -44,8 +44,10 @@ def instructions(code: CodeType) -> list[object]:
 def _parts(step: Any) -> list[Any]:
     """From 3.13 on, Python joins two uses of local variables if they are on one line."""
     names = re.findall("(?:LOAD|STORE)_FAST", step.opname)
-    values = step.argval if len(names) > 1 else [step.argval] * len(names)
-    return [step._replace(opname=n, argval=v) for n, v in zip(names, values, strict=True)] or [step]
+    if not names:
+        return [step]
+    values = step.argval if len(names) > 1 else [step.argval]
+    return [step._replace(opname=n, argval=v) for n, v in zip(names, values, strict=True)]
 
 
 def _constant(value: object) -> object:

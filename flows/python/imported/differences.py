@@ -32,7 +32,8 @@ _seen: dict[str, tuple[object, list[object]]] = {}
 def difference(source: Source, variables: set[str]) -> str | None:
     """Return the first difference between a module and its file, in words. See `variables_of`."""
     module, code = source.module, instructions(source.code)
-    if found := next(_differences(source, source.tree.body, module, variables), None):
+    found = next(_differences(source, source.tree.body, module, variables), None)
+    if found:
         return found
     spec, before = _seen.get(module.__name__, (None, code))
     is_same_import = spec is not None and spec is module.__spec__ and not has_autoreload()

@@ -69,7 +69,8 @@ class Source:
 
     def cached_code(self) -> CodeType | None:
         """Return the code in the .pyc file."""
-        content = cache.read_bytes() if (cache := self.cache()) else b""
+        cache = self.cache()
+        content = cache.read_bytes() if cache else b""
         if not content.startswith(MAGIC_NUMBER):
             return None
         # The import has executed this very file.

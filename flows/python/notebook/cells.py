@@ -174,7 +174,8 @@ def is_source_of(node: ast.AST, code: CodeType) -> bool:
     body = node.body
     start, end = (body.lineno, body.col_offset), (body.end_lineno, body.end_col_offset)
     steps = (step for step in dis.get_instructions(code) if step.opname != "RETURN_VALUE")
-    places = (at for step in steps if (at := step.positions) and at.end_col_offset)
+    positions = (step.positions for step in steps)
+    places = (at for at in positions if at and at.end_col_offset)
     return (code.co_name, code.co_firstlineno) == ("<lambda>", node.lineno) and all(
         start <= (at.lineno, at.col_offset) and (at.end_lineno, at.end_col_offset) <= end
         for at in places

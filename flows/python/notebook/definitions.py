@@ -58,7 +58,8 @@ class Definitions(Values):
         while self._wanted:
             self.bind(*self._wanted.popleft())
         for name in sorted(self._bound):  # a definition may have added itself to one
-            if type(value := self.cells.variables.get(name)) in (list, dict, set):
+            value = self.cells.variables.get(name)
+            if type(value) in (list, dict, set):
                 with refusing(f"{name}, which the model reads,"):
                     _expect_alike(name, value, getattr(self.draft.module, name))
 
@@ -80,7 +81,8 @@ class Definitions(Values):
                 return False
             self._bound.add(name)
             value = known[name] if name in known else getattr(builtins, name)
-            if (text := self.expression(value, name)) != name:
+            text = self.expression(value, name)
+            if text != name:
                 self.add(f"{name} = {text}")
         return True
 
@@ -90,7 +92,8 @@ class Definitions(Values):
             return self._generator(value, name or self.draft.new_name("generator"))
         if isinstance(value, MethodType) or not (callable(value) or isinstance(value, TypeVar)):
             return None
-        if member := self._as_member(value):
+        member = self._as_member(value)
+        if member:
             return member
         if id(value) in self._unfinished:
             raise CannotCarry("its definition needs a value that contains it", IN_A_FILE)
@@ -126,7 +129,8 @@ class Definitions(Values):
     def _decorated(self, value: Any) -> str | None:
         """Add a function that a library's decorator has wrapped."""
         for function in () if self.cells.has_defined(value) else self.cells.functions_in(value):
-            if self.cells.variables.get(name := function.__code__.co_name) is value:
+            name = function.__code__.co_name
+            if self.cells.variables.get(name) is value:
                 node = self.cells.function_node(function.__code__)
                 if isinstance(node, FUNCTIONS) and node.decorator_list:
                     self._set_defaults(node, function)
@@ -198,7 +202,8 @@ class Definitions(Values):
             elif isinstance(each, ast.Assign | ast.AnnAssign) and each.value:
                 targets = each.targets if isinstance(each, ast.Assign) else [each.target]
                 name = ",".join(map(ast.unparse, targets))
-                if name in (fields := _fields_of(kind)):
+                fields = _fields_of(kind)
+                if name in fields:
                     self._set_field(each, fields[name].default)
                 elif name in members and _is_data(name, kind):
                     each.value = self._unless_recursive(members[name], each.value)
@@ -280,7 +285,8 @@ class Definitions(Values):
     def _quote_annotation(self, node: ast.AST) -> None:
         """Quote one that names a class which comes later. In a cell, it has meant an earlier version."""
         for field in ("annotation", "returns"):
-            if (annotation := getattr(node, field, None)) is not None:
+            annotation = getattr(node, field, None)
+            if annotation is not None:
                 names = (each.id for each in ast.walk(annotation) if isinstance(each, ast.Name))
                 if any(id(self.cells.variables.get(name)) in self._unfinished for name in names):
                     setattr(node, field, ast.Constant(ast.unparse(annotation)))

@@ -29,7 +29,7 @@ class Draft:
         self.imports: list[str] = []
         self.modules: set[str] = set()
         """Those that it imports, also inside its functions."""
-        self.first_line = LAZY_ANNOTATIONS * has_lazy_annotations
+        self.first_line = LAZY_ANNOTATIONS if has_lazy_annotations else ""
         self.statements: list[str] = []
         self._taken, self._counts, self._size = set(taken), dict[str, int](), 0
 
@@ -45,7 +45,8 @@ class Draft:
     def add_import(self, module: str, member: str, name: str) -> None:
         """Import a module, or a member of it, under a name."""
         text = f"from {module} import {member}" if member else f"import {module}"
-        text += f" as {name}" * (name != (member or module))
+        if name != (member or module):
+            text += f" as {name}"
         self._execute(self.compiled(text))
         self.imports.append(text)
         self.modules.add(module)

@@ -69,7 +69,8 @@ class ImportedScript:
     @classmethod
     def of(cls, cells: Cells, model: object) -> ImportedScript | None:
         """Return the script, or None if an import would not define this model or not be safe."""
-        if (script := cells.script) is None or not script.path.is_file():
+        script = cells.script
+        if script is None or not script.path.is_file():
             return None
         if script.path.stat().st_mtime > psutil.Process().create_time() + CLOCK_SECONDS:
             return None  # it was edited while it ran

@@ -131,7 +131,12 @@ def model_file(
         sources = [source for each in _own(writer.draft.modules) for source in sources_of(each)]
         modules = writer.draft.modules | {n for source in sources for n in source.imports()}
         set_up = SetUp(cells, cells.script, modules) if cells.script and model else None
-        for _ in range(bool(shared) + bool(set_up and set_up.carried)):  # set-up may share more
+        n_further_drafts = 0
+        if shared:
+            n_further_drafts += 1
+        if set_up is not None and set_up.carried:  # its values may show more that is shared
+            n_further_drafts += 1
+        for _ in range(n_further_drafts):
             writer, name, lookups = _drafted(cells, path, model, choices, shared, set_up)
     finally:
         random.setstate(state)  # the draft has seeded generators from it

@@ -63,8 +63,10 @@ class NotebookProgress(Terminal):
             self._update()
 
     def _show_table(self, table: Callable[[], ReportTable | None]) -> None:
-        if found := table():
-            console = _plain_console(text := io.StringIO())
+        found = table()
+        if found:
+            text = io.StringIO()
+            console = _plain_console(text)
             console.print(at_a_glance(found, console, TABLE_LINES))
             self._table = text.getvalue()
 

@@ -118,7 +118,8 @@ class SetUp:
         parts: list[ast.expr] = [
             each for each in targets if isinstance(each, ast.Attribute | ast.Subscript)
         ]
-        if container := self._container_in(node):
+        container = self._container_in(node)
+        if container:
             parts = [container]
         return [each for each in parts if self._full_name(each) and self._has_one_meaning(each)]
 

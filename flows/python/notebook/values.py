@@ -78,10 +78,12 @@ class Values(ABC):
         if kind in (type(None), bool, int, float, str, bytes):
             return repr(value)
         if kind is tuple:
-            return f"({self._listed(value)}{',' * (len(value) == 1)})"
+            items = self._listed(value)
+            return f"({items},)" if len(value) == 1 else f"({items})"
         if id(value) in self.names:
             return self.names[id(value)][0]
-        if home := self.home_of(value):
+        home = self.home_of(value)
+        if home:
             name = self.named(value, name or self.draft.new_name(home[1] or home[0].split(".")[-1]))
             self.draft.add_import(*home, name)
             return name
@@ -106,13 +108,15 @@ class Values(ABC):
             return (value.__name__, "") if is_importable and is_other else None
         if self.cells.has_defined(value):
             return None
-        if builtin := self.cells.builtin_behind(value):
+        builtin = self.cells.builtin_behind(value)
+        if builtin:
             return "builtins", builtin
         for module in () if type(value) in (list, dict, set) else _likely_modules(value):
             members = getattr(sys.modules.get(module), "__dict__", {})
             if members is not self.cells.variables:
                 names = [name for name, member in list(members.items()) if member is value]
-                if names := [name for name in names if name != "_"]:
+                names = [name for name in names if name != "_"]
+                if names:
                     return module, min(names, key=lambda n: n != getattr(value, "__name__", ""))
         return self.cells.imported.get(id(value))
 
@@ -165,7 +169,8 @@ class Values(ABC):
             return self._display(value)
         name = self.named(value, name or self.draft.new_name("shared"))
         self.add(f"{name} = {self._display(type(value)())}")
-        self.add(f"{name} {'+' if type(value) is list else '|'}= {self._display(value)}")
+        fill = "+=" if type(value) is list else "|="
+        self.add(f"{name} {fill} {self._display(value)}")
         return name
 
     def _display(self, value: Any) -> str:
@@ -193,9 +198,8 @@ class Values(ABC):
         return None
 
     def _object(self, value: Any, name: str) -> str:
-        maker, arguments, state, items, pairs, setter = self._as_view(value, name) or _parts_of(
-            value
-        )
+        parts = self._as_view(value, name) or _parts_of(value)
+        maker, arguments, state, items, pairs, setter = parts
         if type(value).__module__.startswith("pandas."):
             state = _without_cache(state)
         made = self.call(maker, *arguments)
@@ -203,7 +207,8 @@ class Values(ABC):
             return self.names[id(value)][0]
         name = self.named(value, name or self.draft.new_name(type(value).__name__.lower()))
         self.add(f"{name} = {made}")
-        if items := list(items or ()):
+        items = list(items or ())
+        if items:
             self.add(f"{name}.extend([{self._listed(items)}])")
         for key, item in pairs or ():
             self.add(f"{name}[{self.expression(key)}] = {self.expression(item)}")
@@ -269,14 +274,16 @@ def _likely_modules(value: Any) -> Iterator[str]:
     """Yield the modules that may have an object, each package before its parts."""
     owners = [value, type(getattr(value, "__self__", value))] if callable(value) else [type(value)]
     for owner in owners:
-        if isinstance(module := getattr(owner, "__module__", None), str):
+        module = getattr(owner, "__module__", None)
+        if isinstance(module, str):
             yield from accumulate(module.split("."), "{}.{}".format)
     yield "types"  # for NoneType
 
 
 def _in_order(members: Any) -> list[Any]:
     """Return the members of a set in one order for all processes: one that makes the same set, if found."""
-    if not _has_steady_hash(present := tuple(members)):
+    present = tuple(members)
+    if not _has_steady_hash(present):
         return sorted(members, key=lambda each: repr(outline([each, getattr(each, "__dict__", 0)])))
     if tuple(set(present)) != present:
         with suppress(TypeError):  # numbers beside tuples

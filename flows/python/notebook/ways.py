@@ -77,9 +77,8 @@ def way_to_the_runs(
     is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
     if not is_named or not (cells.has_defined(model) or cells.functions_in(model)):
         return _imported(model, choices, passed, files)
-    script = (
-        None if choices else ImportedScript.of(cells, model)
-    )  # with objects, it never was imported
+    # No release has imported a script that had objects among its parameters.
+    script = None if choices else ImportedScript.of(cells, model)
     if script is not None:
         return _of_script(script, model, passed, place, files)
     return _carried(model, model_file(_title_of(model), model, choices, passed), files)

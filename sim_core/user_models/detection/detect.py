@@ -175,17 +175,19 @@ def _of_steps(
     assert binding is not None
     _expect_callable_step(settings, description)
     may_collect = "mesa" in description["libraries"] and not description["has_metrics"]
-    guesses_stop, guesses_reading = (
-        settings.stop_when is None,
-        may_collect and settings.collect.again is None,
-    )
+    guesses_stop = settings.stop_when is None
+    guesses_reading = may_collect and settings.collect.again is None
     trial = None
     if guesses_reading or (guesses_stop and "running" in description["words"]):
         trial = trial_of(settings, loaded, binding, experiment)
     seen = trial or FirstLook()
     by_default = "not running" if description["is_mesa"] else None
     stop_when = {"boolean": "not running", "other": "never", None: by_default}[seen.running]
-    first = [name for name, timing in seen.collects.items() if timing == "first"]
+    read_again: tuple[str, ...] = ()
+    if guesses_reading:
+        read_again = tuple(name for name, timing in seen.collects.items() if timing == "first")
+    elif settings.collect.again:
+        read_again = ("*",)
     is_doubtful = not seen.is_clear or bool(seen.changed_later)
     is_flag_unseen = stop_when is None and "running" in description["words"]
     corrections = {
@@ -208,15 +210,14 @@ def _of_steps(
         )
         for name in description["uncalled_setup"]
     ]
-    doubts += _about_reading(seen) if guesses_reading else ()
+    if guesses_reading:
+        doubts += _about_reading(seen)
     return binding.model_copy(
         update={
             "stop_when": settings.stop_when or stop_when,
             "can_end": _can_end(settings.stop_when or stop_when, description, seen),
             "source": "metrics" if description["has_metrics"] else seen.source,
-            "read_again": tuple(first)
-            if guesses_reading
-            else ("*",) * bool(settings.collect.again),
+            "read_again": read_again,
             "own_way": own_way,
             "if_untried": own_way
             and f"The model's own {own_way}() is not used, and was not tried. {own_way_advice(settings.program, own_way)}",
@@ -245,7 +246,10 @@ def _can_end(stop_when: str | None, description: Description, trial: FirstLook) 
 
 
 def _expect_callable_step(settings: ExternalSettings, description: Description) -> None:
-    if description["is_scheduled"] and (names := description["signatures"]["step"]["of_step"]):
+    if not description["is_scheduled"]:
+        return
+    names = description["signatures"]["step"]["of_step"]
+    if names:
         raise ConfigurationError(
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
             "calls it without arguments. Let __init__ take them instead"

@@ -82,7 +82,8 @@ class SeedGuess:
     def _ranked(self, seed_words: list[str]) -> Iterator[tuple[int, int, str]]:
         for path, owner in self._owners.items():
             name = path.rpartition(".")[2]
-            if (plain := name.replace("_", "").lower()) in PLAIN_NAMES:
+            plain = name.replace("_", "").lower()
+            if plain in PLAIN_NAMES:
                 yield path.count("."), PLAIN_NAMES.index(plain), path
             elif name in owner.get("generators", ()) or (
                 REPLICATE_NAME.fullmatch(name) and name in seed_words
@@ -159,9 +160,10 @@ class SeedGuess:
                 f"If it is the model's seed, set seed_parameter={fixed[0]}.",
             )
         elif fixed and self._settings.further_seeds is None:
+            verb = "is" if len(fixed) == 1 else "are"
             yield Doubt(
                 "constant-further-seeds",
-                f"{{subjects}} {'is' if len(fixed) == 1 else 'are'} the same in all replicates",
+                f"{{subjects}} {verb} the same in all replicates",
                 tuple(fixed),
                 f"To give each run its own, set 'further_seeds=[{','.join([*further, *fixed])}]'.",
             )

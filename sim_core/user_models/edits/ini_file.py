@@ -77,7 +77,8 @@ class IniFile(Document):
             if entries and self._continues(entries[-1], is_deeper=len(line[1]) > indent):
                 last, more = entries[-1], _entry(text, 0, start)
                 joined = f"{last.text}\n{more.text}"
-                entries[-1] = Entry(joined, last.start - last.is_quoted, start + len(text), False)
+                begin = last.start - 1 if last.is_quoted else last.start  # with its opening quote
+                entries[-1] = Entry(joined, begin, start + len(text), False)
                 continue
             entries, indent = [], len(line[1])
             if text.startswith(("!", "//")):
@@ -143,7 +144,8 @@ class IniFile(Document):
             text = ", ".join(_boolean(old, x) if isinstance(x, bool) else str(x) for x in items)
         if "".join(text.splitlines()) != text:
             raise self._refusal(path, "a value cannot have a line break. Write it on one line")
-        if special := re.search(r"\$\{|\\" if self._is_properties else r"\$\{|%\(", text):
+        special = re.search(r"\$\{|\\" if self._is_properties else r"\$\{|%\(", text)
+        if special:
             raise self._refusal(
                 path, f"the model may read {special[0]} as an instruction. Use a value without it"
             )
@@ -178,7 +180,8 @@ def _nested(found: dict[Path, list[Entry]]) -> dict[Path, list[Entry]]:
     leaves = set(paths.values())
     nested: dict[Path, list[Entry]] = {}
     for names, path in paths.items():
-        if leaf := next((n for n in range(1, len(path)) if path[:n] in leaves), 0):
+        leaf = next((n for n in range(1, len(path)) if path[:n] in leaves), 0)
+        if leaf:
             path = (*path[: leaf - 1], ".".join(path[leaf - 1 :]))
         nested.setdefault(path, []).extend(found[names])
     return nested
@@ -196,4 +199,6 @@ def _boolean(old: str, value: int) -> str:
     """Spell a boolean like the one that it replaces."""
     pairs = (pair for pair in (*BOOLEANS, ("0", "1")) if old.lower() in pair)
     word = next(pairs, BOOLEANS[0])[value]
-    return word.upper() if old.isupper() else word.title() if old.istitle() else word
+    if old.isupper():
+        return word.upper()
+    return word.title() if old.istitle() else word

@@ -95,7 +95,8 @@ def _python(value: Any) -> str:
     if isinstance(value, list):
         return f"[{', '.join(map(_python, value))}]"
     if isinstance(value, tuple):
-        return f"({', '.join(map(_python, value))}{',' if len(value) == 1 else ''})"
+        items = ", ".join(map(_python, value))
+        return f"({items},)" if len(value) == 1 else f"({items})"
     if isinstance(value, set) and value:
         return "{" + ", ".join(sorted(map(_python, value))) + "}"
     if isinstance(value, float) and math.isinf(value):
