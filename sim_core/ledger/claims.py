@@ -113,7 +113,9 @@ class Claims(Database):
                 dead = [each for each in (attempts[0], chosen) if _is_abandoned(each)]
                 abandoned += [each.id for each in dead]
                 # Only deaths in a row count, and only those that this run alone can have caused.
-                tries = (dead[0].tries if dead else 0) + (len(specs) == 1)
+                tries = dead[0].tries if dead else 0
+                if len(specs) == 1:
+                    tries += 1
                 standing.claims.append(
                     _claim_of(experiment, spec, chosen, attempts, tries, was_abandoned=bool(dead))
                 )

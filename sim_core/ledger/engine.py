@@ -256,12 +256,12 @@ def _sqlite_engine(
 
 def _set_clock(connection: Connection, seconds: float | None) -> None:
     """Make SQLite abort statements after `seconds` from now."""
-    driver: Any = connection.connection.driver_connection
+    dbapi_connection: Any = connection.connection.driver_connection
     if seconds is None:
-        driver.set_progress_handler(None, 0)
+        dbapi_connection.set_progress_handler(None, 0)
         return
     end = time.monotonic() + seconds
-    driver.set_progress_handler(lambda: time.monotonic() > end, CLOCK_INSTRUCTIONS)
+    dbapi_connection.set_progress_handler(lambda: time.monotonic() > end, CLOCK_INSTRUCTIONS)
 
 
 def _postgres_engine(settings: PostgresLedger) -> Engine:

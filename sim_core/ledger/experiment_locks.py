@@ -174,8 +174,8 @@ class _AdvisoryLocks:
                 "SET LOCAL idle_in_transaction_session_timeout = 0; "
                 f"SELECT pg_advisory_xact_lock_shared({_key(self._experiment)})"
             )
-            driver: Any = connection.connection.dbapi_connection
-            driver.prepare_threshold = None  # a prepared statement keeps a snapshot too
+            dbapi_connection: Any = connection.connection.dbapi_connection
+            dbapi_connection.prepare_threshold = None  # a prepared statement keeps a snapshot too
             on_failure.pop_all()
         return connection
 

@@ -94,9 +94,8 @@ def among(column: ColumnElement[int], runs: Sequence[int]) -> ColumnElement[bool
     >>> print(among(RUNS.c.id, [3, 1]))
     run.id IN (3,1)
     """
-    return column.op("IN", is_comparison=True)(
-        literal_column(f"({','.join(f'{n:d}' for n in runs)})")
-    )
+    numbers = ",".join(f"{n:d}" for n in runs)
+    return column.op("IN", is_comparison=True)(literal_column(f"({numbers})"))
 
 
 class ExperimentTables(Database):

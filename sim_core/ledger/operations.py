@@ -86,7 +86,8 @@ class _Series:
 
     def add(self, seconds: float, n: int, *, failed: bool) -> None:
         self.count += n
-        self.errors += n * failed
+        if failed:
+            self.errors += n
         self._sketch.add(seconds, n)
 
     def figures(self) -> OperationFigures:

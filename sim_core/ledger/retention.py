@@ -193,9 +193,9 @@ def compact(engine: Engine) -> None:
 def _outside_of_transactions(engine: Engine, statement: str) -> None:
     """Execute a statement that SQLite refuses within a transaction."""
     connection = engine.raw_connection()
-    driver: Any = connection.driver_connection
+    dbapi_connection: Any = connection.driver_connection
     try:
-        driver.execute(statement).fetchall()
+        dbapi_connection.execute(statement).fetchall()
     except sqlite3.Error as error:
         raise kind_of(error)(reason=error) from error
     finally:

@@ -110,12 +110,12 @@ def changed_runs(ledger: Ledger, runs: Sequence[Run]) -> dict[int, str]:
 
 
 def _fingerprint(run: Run) -> str:
-    content = code_of_rules(model_of(run)), FINGERPRINTED(run)
+    content = hash_of_rules(model_of(run)), FINGERPRINTED(run)
     return hashlib.sha256(repr(content).encode()).hexdigest()
 
 
 @cache
-def code_of_rules(model: Model) -> str:
+def hash_of_rules(model: Model) -> str:
     """Return a hash of the ledger and model code that validation depends on."""
     folders = Path(__file__).parent, Path(inspect.getfile(type(model))).parent
     code = [path.read_text("utf-8") for folder in folders for path in sorted(folder.glob("*.py"))]

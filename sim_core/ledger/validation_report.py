@@ -51,7 +51,9 @@ class RuleResult:
 
 def status_of(n_rows: int, *, has_failed: bool) -> str:
     """Return the status of a rule. It can fail without rows, if it demands some."""
-    return FAILED if has_failed else PASSED if n_rows else NOT_CHECKED
+    if has_failed:
+        return FAILED
+    return PASSED if n_rows else NOT_CHECKED
 
 
 def tally(rules: Iterable[RuleResult]) -> str:
@@ -66,8 +68,12 @@ def tally(rules: Iterable[RuleResult]) -> str:
     )
     n = counts.total() - counts[NOT_CHECKED]
     unmet = ", ".join(f"{counts[kind]} {kind}" for kind in (FAILED, "warned") if counts[kind])
-    text = f"{n} expectation{'s' * (n != 1)} checked" + (f" ({unmet})" if unmet else "")
-    return text + (f", {counts[NOT_CHECKED]} had no rows" if counts[NOT_CHECKED] else "")
+    text = "1 expectation checked" if n == 1 else f"{n} expectations checked"
+    if unmet:
+        text += f" ({unmet})"
+    if counts[NOT_CHECKED]:
+        text += f", {counts[NOT_CHECKED]} had no rows"
+    return text
 
 
 class SuiteResult(NamedTuple):
@@ -111,15 +117,17 @@ class ValidationReport:
             return "No run is finished: nothing was validated."
         n_unchecked = sum(rule.status == NOT_CHECKED for rule in self.rules)
         n = len(self.expectations) - n_unchecked
-        text = f"All {n} expectations{' with rows' * bool(n_unchecked)} are met."
+        checked = "expectations with rows" if n_unchecked else "expectations"
+        text = f"All {n} {checked} are met."
         if unmet := self.failed + self.warnings:
             n_unmet, n_runs = len({f.expectation for f in unmet}), len({f.run_id for f in unmet})
-            text = (
-                f"{n_unmet} of {n} expectations are not met, in {n_runs} run{'s' * (n_runs > 1)}."
-            )
+            runs = "run" if n_runs == 1 else "runs"
+            text = f"{n_unmet} of {n} expectations are not met, in {n_runs} {runs}."
         if n_mild := len({each.expectation for each in self.warnings}):
-            text += f" {n_mild} of them only warn{'s' * (n_mild == 1)}."
-        return text + (f" {n_unchecked} more had no rows to check." if n_unchecked else "")
+            text += " 1 of them only warns." if n_mild == 1 else f" {n_mild} of them only warn."
+        if n_unchecked:
+            text += f" {n_unchecked} more had no rows to check."
+        return text
 
     def title(self, expectation: str) -> str:
         """Return what to call an expectation: its description, if it has one."""
@@ -132,10 +140,12 @@ class ValidationReport:
         """Return a line for each unmet expectation that is not critical."""
         counts = Counter(each.expectation for each in self.warnings)
         first = {each.expectation: each for each in reversed(self.warnings)}
-        return [
-            f"{self.title(name)} is not met in {n:,} run{'s' * (n > 1)}; first: run {first[name].run_id[:12]}: {first[name].detail}"
-            for name, n in counts.items()
-        ]
+        lines = []
+        for name, n in counts.items():
+            runs = "1 run" if n == 1 else f"{n:,} runs"
+            example = f"run {first[name].run_id[:12]}: {first[name].detail}"
+            lines.append(f"{self.title(name)} is not met in {runs}; first: {example}")
+        return lines
 
     def to_json(self) -> dict[str, Any]:
         """Return the content of validation.json."""

@@ -161,8 +161,7 @@ class LedgerWriter:
         files, new = RunFiles(self._ledger.workspace), {}
         for claim, segment in results:
             folder = files.of(claim.run_key, segment.next_step, claim.attempt)
-            if not files.has(folder) or self._ledger.is_running(
-                claim
-            ):  # or they are another command's
+            # If the claim is lost, the files that are there belong to another command's result.
+            if not files.has(folder) or self._ledger.is_running(claim):
                 new[folder.name] = segment.files
         files.small.put(new)

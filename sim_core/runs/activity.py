@@ -72,9 +72,11 @@ class Activity:
         if self.seconds_left is None:
             return f"{text}; the time left is not known"
         text += f"; about {in_units(max(1, self.seconds_left))} left"
-        text += " in this round" * self.has_later_rounds
+        if self.has_later_rounds:
+            text += " in this round"
         if n_late := sum(len(each.run_keys) for each in self.executing if each.is_late):
-            text += f", without {n_late:,} that take{'s' * (n_late == 1)} much longer than usual"
+            take = "takes" if n_late == 1 else "take"
+            text += f", without {n_late:,} that {take} much longer than usual"
         return text
 
 

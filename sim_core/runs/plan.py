@@ -83,7 +83,8 @@ class Plan:
     @property
     def steps_outside(self) -> tuple[int, int]:
         """The steps of the rounds before and after this one."""
-        if (own := self.replicates) is None or self.n_in_all is None:
+        own = self.replicates
+        if own is None or self.n_in_all is None:
             return 0, 0
         steps = self.runs[0].spec.steps
         return own.start * steps, (self.n_in_all - own.stop) * steps
@@ -143,8 +144,10 @@ def plan_runs(
     if config.uncertainty.is_set:
         _check_uncertainty(config)
         rule["uncertainty"] = config.uncertainty.identity()
-    if draws is None and (draws := draws_of(config.uncertainty, section.seed, max(counts))):
-        check_draws(draws, configs, labels, "uncertainty")
+    if draws is None:
+        draws = draws_of(config.uncertainty, section.seed, max(counts))
+        if draws:
+            check_draws(draws, configs, labels, "uncertainty")
     if _has_seed_per_point(config):
         rule["seed_per_point"] = True
     key = experiment_key(configs, section.seed, rule)

@@ -89,9 +89,8 @@ class PointMaker:
             if (choices, key) not in used:
                 continue
             _expect_key(self._compose(choices), key, self._place)
-            alone = self._compose(choices) | {
-                INTERPOLATIONS: {}
-            }  # its points check what follows it
+            # The values that are derived from this one are checked later, with each point.
+            alone = self._compose(choices) | {INTERPOLATIONS: {}}
             changed = with_values(alone, {key: value})
             try:
                 load_model(changed["model"]).experiment.model_validate(changed)

@@ -298,7 +298,8 @@ def _make_room(folder: Path, hashes: dict[str, str]) -> None:
     for path in stored_files(folder):
         path.unlink(missing_ok=True)
     for name, sha256 in hashes.items():
-        if (path := folder / name).is_file() and not _has_content(path, sha256):
+        path = folder / name
+        if path.is_file() and not _has_content(path, sha256):
             others = (path.with_stem(f"{path.stem}.kept-{number}") for number in count(1))
             path.rename(next(other for other in others if not os.path.lexists(other)))
     if hashes:

@@ -118,13 +118,15 @@ class StoredFile(NamedTuple):
         Raises:
             OSError: it is missing or cannot be read.
         """
-        return self.path.read_bytes() if (content := self._small()) is None else content
+        content = self._small()
+        return self.path.read_bytes() if content is None else content
 
     def source(self) -> Any:
         """Return what PyArrow can open."""
         import pyarrow as pa  # slow, and most runs have no tables
 
-        return self.path if (content := self._small()) is None else pa.BufferReader(content)
+        content = self._small()
+        return self.path if content is None else pa.BufferReader(content)
 
     def _small(self) -> bytes | None:
         if self.path.is_file():

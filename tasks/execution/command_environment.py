@@ -34,7 +34,8 @@ LIMITS = ("RLIMIT_STACK", "RLIMIT_CORE", "RLIMIT_FSIZE", "RLIMIT_CPU", "RLIMIT_D
 
 def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
     """Serve the variables and the present folder until this process ends. Call it before threads start."""
-    os.umask(umask := os.umask(0o077))
+    umask = os.umask(0o077)  # the only way to read it is to set it
+    os.umask(umask)
     folder = os.open(".", getattr(os, "O_PATH", os.O_RDONLY))  # it may be renamed later
     passed = {name: value for name, value in variables.items() if not name.startswith(CONNECTION)}
     found = {

@@ -56,6 +56,7 @@ def can_debug(settings: ModelSettings) -> bool:
 def debug_command(run_key: str, workspace: Path) -> str:
     """Return the command that opens the debugger at a run's failure."""
     folder = os.path.relpath(workspace)
-    return f"quorumlab replay {run_key[:12]} --pdb" + f" --workspace {shlex.quote(folder)}" * (
-        folder != "workspace"
-    )
+    command = f"quorumlab replay {run_key[:12]} --pdb"
+    if folder != "workspace":
+        command += f" --workspace {shlex.quote(folder)}"
+    return command

@@ -70,12 +70,14 @@ class LateRay(WatchedExecutor):
         """Yield the results of the jobs from the executor of the moment."""
         with self._lock:
             executor = self._current
-            self._n_in_processes += executor is self._processes
+            if executor is self._processes:
+                self._n_in_processes += 1
         try:
             yield from executor.follow(jobs, placed)
         finally:
             with self._lock:
-                self._n_in_processes -= executor is self._processes
+                if executor is self._processes:
+                    self._n_in_processes -= 1
                 self._end_idle_processes()
 
     def _end_idle_processes(self) -> None:

@@ -96,7 +96,8 @@ _spares: ContextVar[_Spares] = ContextVar("spares")
 @contextlib.contextmanager
 def spare_workers() -> Iterator[Callable[[Sequence[Preparation]], None]]:
     """Yield a function that starts the workers of the next experiment in this block."""
-    token = _spares.set(spares := _Spares())
+    spares = _Spares()
+    token = _spares.set(spares)
     try:
         yield spares.start
     finally:

@@ -63,9 +63,8 @@ def _join(address: str, name: str, runtime_env: dict[str, Any]) -> None:
 
     if token := os.environ.get("RAY_AUTH_TOKEN_PATH"):
         os.environ["RAY_AUTH_TOKEN_PATH"] = str(Path(token).absolute())
-    os.chdir(
-        "/"
-    )  # Ray puts it first on the workers' search path, where a file could hide a library
+    # Ray puts the current folder first on the workers' search path, where a file could hide a library.
+    os.chdir("/")
     ray.init(
         address,
         job_config=job_named(name),

@@ -159,7 +159,8 @@ class Schedule:
         first, *later = waves
         if later:
             self._held[first[-1].run_key] = later
-            if not (point := self._point_of(first[-1])).units:  # otherwise its rank is in the heap
+            point = self._point_of(first[-1])
+            if not point.units:  # otherwise its rank is in the heap
                 point.leads = True
         self.add(first)
 
@@ -296,7 +297,8 @@ class Schedule:
     def _first(self, kind: RunKind) -> tuple[str, _Point] | None:
         while ranks := self._ranks[kind]:
             rank, label = ranks[0]
-            if (point := self._points[label]).units and point.rank == rank:
+            point = self._points[label]
+            if point.units and point.rank == rank:
                 return label, point
             heapq.heappop(ranks)
         return None

@@ -68,7 +68,8 @@ class SharedExecutor(RayExecutor):
             for answer in answers:
                 if isinstance(answer, WorkerId):
                     with suppress(psutil.NoSuchProcess):  # the next answer reports that
-                        self._processes.add(worker := psutil.Process(answer.pid))
+                        worker = psutil.Process(answer.pid)
+                        self._processes.add(worker)
                         OUTSIDE_WORKERS.add(worker)
                 yield answer
 

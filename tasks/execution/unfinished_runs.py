@@ -42,9 +42,11 @@ class UnfinishedRuns:
         files = dict(error.evidence.files)
         if PRINTED not in files and (printed := self._files.output(claim.run_key)):
             files[PRINTED] = printed
-        where = "failed" + f" on {place}" * bool(place)
-        where += f" after {in_units(error.seconds)}" * bool(error.seconds)
-        where += f", at step {error.evidence.step:,} of {claim.horizon:,}" * (claim.horizon > 1)
+        where = f"failed on {place}" if place else "failed"
+        if error.seconds:
+            where += f" after {in_units(error.seconds)}"
+        if claim.horizon > 1:
+            where += f", at step {error.evidence.step:,} of {claim.horizon:,}"
         files[FAILURE] = f"{where}\n{error.message}\n".encode(errors="replace")
         with self._writing():
             stored = RunFiles(self._session.workspace.folder)

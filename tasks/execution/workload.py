@@ -75,7 +75,8 @@ class Workload:
         """Note that a run is over. Only one that a worker has finished tells how long the others take."""
         with self._lock:
             self._n_left[spec.point] -= 1
-            if (worker := self._workers.get(batch)) and spec.run_key in worker.runs:
+            worker = self._workers.get(batch)
+            if worker and spec.run_key in worker.runs:
                 (_, first), now = worker.runs.pop(spec.run_key), self._clock()
                 if is_finished and first < spec.steps:
                     self._seconds[spec.point] += now - worker.since
@@ -115,7 +116,8 @@ def _seconds_left(
         for point, first, each in executing
         if each.step > first
     }
-    if not (executing and (known := by_steps | usual)):
+    known = by_steps | usual
+    if not executing or not known:
         return None
     average, remaining = fmean(known.values()), []
     for point, first, each in executing:

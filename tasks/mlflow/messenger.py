@@ -53,11 +53,12 @@ class Messenger(ChildProcess):
     @property
     def failure(self) -> str:
         """Why it has ended, if it has failed."""
-        if not (code := self.exit_code):
+        exit_code = self.exit_code
+        if not exit_code:
             return ""
-        return (
-            without_logins(self.last_line) if code > 0 and self.last_line else f"exit code {code}"
-        )
+        if exit_code > 0 and self.last_line:
+            return without_logins(self.last_line)
+        return f"exit code {exit_code}"
 
     @property
     def is_publishing(self) -> bool:

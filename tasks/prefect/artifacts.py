@@ -64,7 +64,7 @@ class ProgressArtifact:
 
     def describe(self, activity: Activity, n_failed: int) -> None:
         """Say what is executing: beside the bar, and now and then in the log, which the page opens with."""
-        summary = f"{n_failed:,} failed, " * bool(n_failed) + str(activity)
+        summary = f"{n_failed:,} failed, {activity}" if n_failed else str(activity)
         runs = (
             f"run {each.run_keys[0][:12]} {each}" for each in activity.executing[:MAX_EXECUTING]
         )
@@ -151,7 +151,8 @@ def _tables(found: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
     for number, table in enumerate(found.overview, 1):
         key = "results" if number == 1 else f"results-{number}"
         yield key, for_markdown(table.title), _as_markdown(table_rows(table))
-    if (comparison := found.comparison) is not None and comparison.comparisons:
+    comparison = found.comparison
+    if comparison is not None and comparison.comparisons:
         title = f"points compared with {for_markdown(comparison.baseline)}"
         yield "verdicts", title, _as_markdown(verdict_rows(comparison.of_outcomes))
 
@@ -185,10 +186,10 @@ def table_rows(table: ReportTable) -> list[dict[str, str]]:
     """Return a table's cells by heading. Prefect's page has room for about five columns of figures."""
     if table.columns_are and len(table.rows) <= MAX_COLUMNS:
         table = table.turned()
-    heads = [  # each must be another key
-        f"{head} ({n + 1})" if (n := table.heads[:place].count(head)) else head
-        for place, head in enumerate(table.heads)
-    ]
+    heads = []
+    for place, head in enumerate(table.heads):  # they become keys, so equal headings are numbered
+        n_before = table.heads[:place].count(head)
+        heads.append(f"{head} ({n_before + 1})" if n_before else head)
     return [dict(zip(heads, [row.name, *row.cells], strict=True)) for row in table.rows]
 
 

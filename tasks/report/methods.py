@@ -27,7 +27,8 @@ def methods_of(
     sentences = [_model(records, config, origin), *found.methods]
     if 0 < len(origin.fixed) <= MAX_NAMED:
         sentences.append(f"All runs had {equations(origin.fixed)}.")
-    if (n_lost := origin.planned - origin.finished) and found.is_sample:
+    n_lost = origin.planned - origin.finished
+    if n_lost and found.is_sample:
         sentences.append(
             f"Of {origin.planned:,} runs, {n_lost:,} gave no result and were left out."
         )
@@ -42,10 +43,9 @@ def _model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origi
     named = f" {source.title} ({code_of(source, origin.environment)})" if source else ""
     text = f"We ran the model{named} with quorumlab {version}."
     if (horizons := {record.horizon for record in records}) != {1}:
-        time, is_cut = (
-            config.output.time,
-            any(r.details.get("length", r.horizon) < r.horizon for r in records),
-        )
+        time, steps = config.output.time, span_of(horizons, "step")
+        if any(r.details.get("length", r.horizon) < r.horizon for r in records):
+            steps = f"at most {steps}"
         unit = "" if time.unit == "step" else f" of {time.per_step:g} {time.unit}"
-        text += f" Each run had {'at most ' * is_cut}{span_of(horizons, 'step')}{unit}."
+        text += f" Each run had {steps}{unit}."
     return text

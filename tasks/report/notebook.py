@@ -15,12 +15,13 @@ MAX_ROWS = 12
 
 def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg: str | None) -> str:
     """Return HTML that takes the notebook's own style, and needs no script or internet."""
+    tables = found.overview[1:] if found.glance else found.overview
     return template("notebook").render(
         name=name,
         n_runs=len(records),
         n_finished=sum(record.state == State.FINISHED for record in records),
         error=next((record.error.partition("\n")[0] for record in records if record.error), None),
         found=found,
-        tables=[table.head(MAX_ROWS) for table in found.overview[bool(found.glance) :]],
+        tables=[table.head(MAX_ROWS) for table in tables],
         picture=svg and base64.b64encode(svg.encode()).decode(),
     )

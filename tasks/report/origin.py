@@ -60,10 +60,8 @@ def model_in_words(source: Source, environment: Mapping[str, Any]) -> str:
 def code_of(source: Source, environment: Mapping[str, Any]) -> str:
     """Say which state of a model's code ran."""
     if source.commit:
-        return (
-            f"commit {source.commit[:12]}"
-            + " with uncommitted changes" * source.has_uncommitted_changes
-        )
+        changes = " with uncommitted changes" if source.has_uncommitted_changes else ""
+        return f"commit {source.commit[:12]}{changes}"
     if source.version:
         return f"files {source.version[:12]}"
     return f"version {str(environment.get('model_version', 'unknown'))[:12]}"

@@ -21,12 +21,11 @@ PAGE_WIDTH, PAGE_HEIGHT, GAP = 78, 40, 3
 
 def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
     """Write `tables` and `methods` in both formats, and return the files. Each begins with its `origin`."""
-    latex = [
-        table_in_latex(table) + "\n\\clearpage" * (number % TABLES_PER_PAGE == 0)
-        for number, table in enumerate(
-            chain.from_iterable(map(in_parts, subject.findings.tables)), 1
-        )
-    ]
+    latex = []
+    for number, table in enumerate(chain.from_iterable(map(in_parts, subject.findings.tables)), 1):
+        latex.append(table_in_latex(table))
+        if number % TABLES_PER_PAGE == 0:
+            latex[-1] += "\n\\clearpage"
     texts = {
         "tables.md": list(map(table_in_markdown, subject.findings.tables)),
         "tables.tex": latex,
@@ -71,11 +70,12 @@ def table_in_markdown(table: ReportTable) -> str:
 def table_in_latex(table: ReportTable) -> str:
     """Return a floating table."""
     head, *rows = (" & ".join(map(for_latex, row)) + r" \\" for row in _rows(table))
+    alignments = "l" + "r" * (len(table.heads) - 1)
     return "\n".join(
         [
             r"\begin{table}[htbp]\centering\small",
             rf"\caption{{{for_latex(_caption(table))}}}",
-            rf"\begin{{tabular}}{{l{'r' * (len(table.heads) - 1)}}}",
+            rf"\begin{{tabular}}{{{alignments}}}",
             *(r"\hline", head, r"\hline", *rows, r"\hline"),
             r"\end{tabular}",
             r"\end{table}",

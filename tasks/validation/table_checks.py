@@ -86,7 +86,9 @@ class Check:
         if self.own.table == STEPS:
             return f"step {value('step')} (from 0): {values}"
         where = ", ".join(f"{name} {value(name)}" for name in PLACES if name in part.rows)
-        return f"{where or f'row {part.rows.index[place]} (from 0)'}: {values}"
+        if not where:
+            where = f"row {part.rows.index[place]} (from 0)"
+        return f"{where}: {values}"
 
     def judged(self, runs: Sequence[Run]) -> Judged:
         """Return the verdict, with the failures in the order of the runs."""
@@ -157,8 +159,9 @@ class TableChecks:
             known |= dict.fromkeys(names)
             part = self._complete(stored)
             self._check_group(part, names)
-            for check in self._checks[Scope.ROW]:
-                check.n_runs_without_rows += not len(part.rows)
+            if not len(part.rows):
+                for check in self._checks[Scope.ROW]:
+                    check.n_runs_without_rows += 1
             for first in range(0, len(part.rows), ROWS_AT_ONCE):
                 waiting.append(Part(part.runs, part.rows.iloc[first : first + ROWS_AT_ONCE]))
                 n_waiting += len(waiting[-1].rows)

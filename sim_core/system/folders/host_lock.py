@@ -56,7 +56,8 @@ def lock_for_this_host(folder: Path) -> HostLock | None:
         WorkspaceInUse: another host has it.
     """
     key, end = (os.getpid(), folder), time.monotonic() + WAIT_SECONDS
-    if (lock := _held.get(key)) is not None and lock.path.exists():
+    lock = _held.get(key)
+    if lock is not None and lock.path.exists():
         return lock
     while True:
         if (other := mark_of_other_host(folder)) is None:

@@ -55,10 +55,10 @@ class ForkedProcess:
         """Return the exit code, which is negative after a signal; or None while the child runs."""
         with self._reading:
             if self.returncode is None and self._events.poll(0):
-                word, code = self._read_line()
+                word, exit_code = self._read_line()
                 if word == b"code":
-                    self.returncode = code
-                elif not self._is_alive():  # the server was killed, so the code is lost
+                    self.returncode = exit_code
+                elif not self._is_alive():  # the server was killed, so the exit code is lost
                     self.returncode = -signal.SIGKILL
             return self.returncode
 
@@ -70,12 +70,12 @@ class ForkedProcess:
         """
         began, events = time.monotonic(), select.poll()
         events.register(self._connection, select.POLLIN)
-        while (code := self.poll()) is None:
+        while (exit_code := self.poll()) is None:
             if timeout is not None and time.monotonic() - began >= timeout:
                 raise subprocess.TimeoutExpired(f"process {self.pid}", timeout)
             if events.poll(1000 * POLL_SECONDS) and self.poll() is None:
                 time.sleep(POLL_SECONDS)  # without a server, the connection is always readable
-        return code
+        return exit_code
 
     def _read_line(self) -> tuple[bytes, int]:
         """Return a word and a number from the server or the child; no word if both have hung up."""

@@ -96,5 +96,5 @@ def test_changed_summary_is_noticed(database: sqlite3.Connection, changed: Calla
 def test_changed_rules_apply_to_all_runs(
     changed: Callable[[], list[int]], monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(validation, "code_of_rules", lambda _: "other rules")
+    monkeypatch.setattr(validation, "hash_of_rules", lambda _: "other rules")
     assert changed() == [1, 2]
