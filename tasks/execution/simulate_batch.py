@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import logging
-import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
@@ -18,36 +16,27 @@ from quorumlab.sim_core.errors import (
     FileWriteError,
     Interrupted,
     OwnershipLost,
-    QuorumlabError,
     RunTimeout,
     ServiceUnavailable,
     WorkerDied,
 )
 from quorumlab.sim_core.ledger.store import Claim
-from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
-from quorumlab.sim_core.runs.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
-from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
-from quorumlab.sim_core.runs.signatures import signed, verified
+from quorumlab.sim_core.runs.run_files import FilePart
+from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.sim_core.system.folders.workspace import write_whole
+from quorumlab.tasks.execution.batch_context import BatchContext
+from quorumlab.tasks.execution.batch_segments import BatchSegments
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.execution.deliver_outputs import keep_files
-from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.execution.failures import Failures
-from quorumlab.tasks.execution.find_warm_ups import WarmUps
-from quorumlab.tasks.execution.isolation_cost import IsolationCost
-from quorumlab.tasks.execution.schedule import Pace
-from quorumlab.tasks.execution.shared_runs import SharedRuns
-from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
-from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.logs import Log, about_run
-from quorumlab.tasks.monitoring.utilisation import Occupancy, WorkerId
-from quorumlab.tasks.session import Session
+from quorumlab.tasks.monitoring.utilisation import WorkerId
+
+__all__ = ["BatchContext", "load_checkpoint", "simulate_batch"]
 
 LOG = logging.getLogger("quorumlab.runs")
 FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
@@ -55,45 +44,6 @@ COMPILING = (
     "Numba is compiling the model, which can take a minute or two. "
     "The built-in model needs this only when you first use a part of it."
 )
-
-
-class BatchContext:
-    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
-
-    def __init__(
-        self,
-        session: Session,
-        writer: LedgerWriter,
-        executor: Executor,
-        occupancy: Occupancy,
-        pace: Pace | None = None,
-        workload: Workload | None = None,
-        isolation: IsolationCost | None = None,
-        failures: Failures | None = None,
-    ) -> None:
-        self.session = session
-        self.writer = writer
-        self.executor = executor
-        self.occupancy = occupancy
-        self.pace = pace or Pace()
-        self.isolation = isolation or IsolationCost(session.note)
-        self.failures = failures or Failures(session)
-        self.steps = 0
-        """Steps that were committed."""
-        self.errors: dict[str, str] = {}
-        """Why runs have failed, by run key."""
-        self.deliverable: deque[tuple[str, int, int]] = deque()
-        """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
-        self.workload, self.unfinished = workload or Workload(), UnfinishedRuns(session)
-        self.returned: deque[RunSpec] = deque()
-        """Runs that were behind a slow one, and need another batch."""
-        self.warm_ups: WarmUps | None = None
-        """Set if runs can start from the warm-ups of others."""
-        self.warmed_up: deque[str] = deque()
-        """Keys of the runs whose warm-up is in the ledger now."""
-        self.shared = SharedRuns(session, self.workload.end)
-        self.stopping = threading.Event()
-        """Set when the experiment ends early: batches release the runs that are not over."""
 
 
 def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
@@ -126,10 +76,11 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
 
 
 class _Work:
-    """The runs of a batch: their claims, and segments on their way into the ledger."""
+    """The runs of a batch: which of them a worker gets, from where, and what happens if it dies."""
 
     def __init__(self, batch: Batch, context: BatchContext, log: Log) -> None:
-        self.done: dict[str, Execution] = {}
+        self._segments = BatchSegments(batch, context)
+        self._claims, self.done = self._segments.claims, self._segments.done
         self.one_by_one = False
         """Whether each run is executed alone, to find the one that kills its process."""
         self._death: str | None = None
@@ -139,16 +90,8 @@ class _Work:
         self._place = ""
         self._heartbeat: Heartbeat | None = None
         self._session, self._ledger = context.session, context.session.ledger
-        self._claims: dict[str, Claim] = {}
-        self._senders: dict[str, Sender] = {}
-        self._arrivals = Arrivals(context.session.checkpoints)
         self._left: set[str] = set()
         """The runs that other commands or batches take care of."""
-        self._ends: dict[str, tuple[int, bytes]] = {}
-        """Step and hash of the last segment of each run. One that has only resumed has no hash."""
-        self._pending: deque[tuple[Future[None], Segment]] = deque()
-        self._borrowed: dict[str, Segment] = {}
-        """The warm-up of each follower. It is written once the run has shown that it can start there."""
 
     def is_over(self, run_key: str) -> bool:
         """Return whether a run has its result, has failed, or is left to others."""
@@ -158,8 +101,8 @@ class _Work:
         """Execute runs until they are over, their worker dies, or they must run one by one."""
         specs = [spec for spec in specs if not self.is_over(spec.run_key)]
         standing = self._ledger.claim(self._session.name, specs)
-        claims, self._ends = {claim.run_key: claim for claim in standing.claims}, {}
-        self._claims |= claims
+        claims = {claim.run_key: claim for claim in standing.claims}
+        self._segments.begin_try(standing.claims)
         self._left |= {spec.run_key for spec in specs} - claims.keys()
         self._context.shared.add(standing)
         specs = standing.free
@@ -169,13 +112,10 @@ class _Work:
         if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
             return
         jobs = [self._job(spec) for spec in specs]
-        self._senders = {
-            key: (self._claims[key].attempt, self._claims[key].epoch) for key in claims
-        }
         with (
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
-            closing(self._arrivals),
+            closing(self._segments),
             closing(self._context.executor.follow(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
         ):
             try:
@@ -186,13 +126,11 @@ class _Work:
                         break  # which ends the worker
                     if self._context.stopping.is_set():
                         raise Interrupted("the experiment was stopped")
-                self._await_written()
+                self._segments.await_written()
             except BaseException as error:
                 if isinstance(error, WorkerDied):
                     self._death = str(error)
-                while self._pending:  # segments after a failed one fail too
-                    with suppress(QuorumlabError):
-                        self._await_written()
+                self._segments.settle()
                 if self._context.stopping.is_set() or isinstance(error, ServiceUnavailable):
                     self._release()
                 raise
@@ -202,7 +140,8 @@ class _Work:
     def _placed(self, placed: Callable[[WorkerId], None], worker: WorkerId) -> None:
         placed(worker)
         self._place = f"{worker.node} (worker {worker.pid})"
-        runs = [(self._specs[key], self.done[key].resumed_from_step) for key in self._senders]
+        sent = self._segments.senders
+        runs = [(self._specs[key], self.done[key].resumed_from_step) for key in sent]
         self._context.workload.place(self._index, self._place, runs)
 
     def _hear(self, heartbeat: Heartbeat) -> bool:
@@ -211,9 +150,10 @@ class _Work:
         context.workload.hear(self._index, heartbeat)
         if heartbeat.is_compiling and self._session.telemetry.compiling():
             self._session.note(COMPILING)
-        self._count_written()
+        self._segments.count_written()
         if heartbeat.seconds >= SLOW_SECONDS and not context.executor.dies_with_driver:
-            self._return([*heartbeat.returned, *(k for k in self._specs if k not in self._senders)])
+            unsent = [other for other in self._specs if other not in self._segments.senders]
+            self._return([*heartbeat.returned, *unsent])
         if self.is_over(key):
             return True
         context.unfinished.hear(heartbeat)
@@ -237,71 +177,12 @@ class _Work:
     def _take(self, item: Segment | RunError | Attachment | FilePart, trace: object) -> None:
         if isinstance(item, Attachment):
             self._keep(item)
-        elif isinstance(item, CheckpointPart):
-            self._arrivals.receive(item, self._claims[item.run_key].epoch)
         elif isinstance(item, FilePart):
-            RunFiles(self._session.workspace.folder).receive(item, self._senders[item.run_key])
+            self._segments.receive(item)
         elif isinstance(item, RunError):
             self._fail(item)
         else:
-            self._write_warm_up(item)
-            self._follow(item)
-            if item.has_files and not self._has_small_files(
-                item
-            ):  # first, so that no result lacks them
-                claim, sender = self._claims[item.run_key], self._senders[item.run_key]
-                keep_files(self._ledger, claim, item, sender)
-                item = replace(item, files={})
-            spec, used = self._specs[item.run_key], item.resources
-            self._session.telemetry.segment(trace, item, spec)
-            self._context.isolation.add(used)
-            if not item.shared and (n_steps := item.next_step - item.first_step):
-                self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
-            if item.is_last:
-                self._context.workload.end(spec, self._index, is_finished=True)
-            self._commit(item, spec)
-
-    def _write_warm_up(self, first: Segment) -> None:
-        """Give a follower the steps before its first own segment, unless it has started over."""
-        steps = self._borrowed.pop(first.run_key, None)
-        if steps is not None and steps.next_step == first.first_step:
-            written = self._context.writer.submit(self._claims[first.run_key], steps)
-            self._pending.append((written, steps))
-
-    def _has_small_files(self, segment: Segment) -> bool:
-        """Return whether the writer stores a segment's files, together with those of others."""
-        files, attempt = RunFiles(self._ledger.workspace), self._claims[segment.run_key].attempt
-        return segment.run_key not in self._arrivals.begun and files.are_small(segment, attempt)
-
-    def _commit(self, segment: Segment, spec: RunSpec) -> None:
-        """Hand a segment to the writer. One with a large checkpoint has its own transaction."""
-        claim, begun = self._claims[spec.run_key], self._arrivals.begun.get(spec.run_key)
-        segment = signed(segment, spec.model, begun)
-        if begun is None:
-            written = self._context.writer.submit(claim, segment)
-        else:
-            self._await_written()
-            self._ledger.commit(claim, segment, self._arrivals.begun.pop(spec.run_key))
-            written = Future()
-            written.set_result(None)
-        self._pending.append((written, segment))
-        if segment.next_step == claim.warm_up_end:
-            self._await_written()  # together with a later segment, it would lose its checkpoint
-        self._count_written()
-
-    def _count_written(self) -> None:
-        while self._pending and self._pending[0][0].done():
-            self._count(*self._pending.popleft())
-
-    def _follow(self, segment: Segment) -> None:
-        """Give a run a new attempt if its worker has started it over."""
-        key, end = segment.run_key, (segment.next_step, segment.head)
-        if segment.first_step == 0 and self._ends.get(key, end) != end:
-            self._await_written()
-            self._claims[key] = self._ledger.branch(self._claims[key], self._specs[key])
-            self.done[key] = Execution()
-            self._session.listener.went_back(key, 0)
-        self._ends[key] = end
+            self._segments.store(item, trace)
 
     def _has_killed(self, spec: RunSpec) -> bool:
         """Fail a run if its process has died too often, and return whether it has.
@@ -332,48 +213,19 @@ class _Work:
         if start != claim.steps:  # stored steps are never written again
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
             session.listener.went_back(spec.run_key, start)
-        if start:
-            self._ends[spec.run_key] = start, b""
-        self.done[spec.run_key] = Execution(resumed_from_step=start)
+        warm_up = None
         if (warm_ups := self._context.warm_ups) is not None:
-            self._borrowed.pop(spec.run_key, None)  # of a try whose worker has died
-            if not start and (branch := warm_ups.branch_for(spec)) is not None:
-                self._borrowed[spec.run_key], checkpoint = branch
-                start = branch.steps.next_step
-            if start >= (claim.warm_up_end or 0):
+            branch = None if start else warm_ups.branch_for(spec)
+            if branch is not None:
+                warm_up, checkpoint = branch
+            first_own_step = start if warm_up is None else warm_up.next_step
+            if first_own_step >= (claim.warm_up_end or 0):
                 self._context.warmed_up.append(spec.run_key)
+        self._segments.expect(spec.run_key, start, warm_up)
         profile = spec.profile if self._death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
             spec = replace(spec, detail=claim.detail, profile=profile)
         return spec, checkpoint
-
-    def _await_written(self) -> None:
-        self._context.writer.flush()
-        while self._pending:
-            self._count(*self._pending.popleft())
-
-    def _count(self, written: Future[None], segment: Segment) -> None:
-        written.result()
-        key, n_steps = segment.run_key, segment.next_step - segment.first_step
-        is_over = segment.is_last
-        self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
-        self._context.steps += n_steps
-        if self._context.warm_ups is not None and segment.checkpoint is not None:
-            self._context.warm_ups.note(self._claims[key].run, self._specs[key], segment.next_step)
-            if segment.next_step == self._claims[key].warm_up_end:
-                self._context.warmed_up.append(key)
-        self._session.listener.committed(key, n_steps)
-        with about_run(self._specs[key], segment.next_step):
-            LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
-            if is_over:
-                LOG.info("run finished")
-                self._context.unfinished.forget(key)
-                if segment.outputs is not None:
-                    self._context.deliverable.append(
-                        (key, segment.next_step, self._claims[key].attempt)
-                    )
-                self._session.telemetry.ended(None)
-                self._session.listener.ended(key, None)
 
     def _keep(self, file: Attachment) -> None:
         """Save a worker's profile. A failure does not affect the run."""
@@ -386,12 +238,9 @@ class _Work:
             self._session.listener.warn(str(error))
 
     def _fail(self, error: RunError) -> None:
-        self._await_written()
-        claim, spec, message = (
-            self._claims[error.run_key],
-            self._specs[error.run_key],
-            error.message,
-        )
+        self._segments.await_written()
+        claim, spec = self._claims[error.run_key], self._specs[error.run_key]
+        message = error.message
         self._context.unfinished.keep_failure(claim, error, self._place)
         self._context.workload.end(spec, self._index)
         self._ledger.fail(claim, message)

@@ -13,7 +13,6 @@ from functools import cached_property, partial
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
-from urllib.parse import quote
 
 from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
 from quorumlab.sim_core.analysis.intervals import Interval
@@ -21,32 +20,30 @@ from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
-from quorumlab.sim_core.text.messages import shortened, without_logins
-from quorumlab.tasks.mlflow.creation import OWN_RUN
+from quorumlab.sim_core.text.escaping import csv_lines, for_json, mlflow_keys
+from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
+    FEW_POINTS,
+    FEWER_ROWS,
     MAX_ROWS,
-    SPANS,
     Thinned,
     Value,
     mean_curves,
     system_metrics,
 )
+from quorumlab.tasks.mlflow.descriptions import describe_experiment as describe_experiment
+from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
 from quorumlab.tasks.mlflow.names import OWN, RESULT, STARTED, first_result, settings_of
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import findings_in_markdown
 
 if TYPE_CHECKING:
     import pandas as pd
 
-FEW_POINTS, FEWER_ROWS = 10, 33
-"""A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 MAX_REPLICATES = 100_000
@@ -56,9 +53,6 @@ WHOLE = "experiment"
 """The subject of the experiment's own run."""
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
-MAX_FRAMES, MAX_LINE = 3, 300
-MAX_NOTE = 3_000
-"""Characters of a description, which leaves room for a link to the points, and for users."""
 
 
 @dataclass(frozen=True)
@@ -180,7 +174,7 @@ def contents_of(
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
             lacks_runs=index in incomplete,
-            note=with_error(_own_parameters(params[index]), _first_error(records)),
+            note=with_error(own_parameters(params[index]), first_error(records)),
         )
         for number, (index, records) in enumerate(shown)
     ]
@@ -216,7 +210,7 @@ def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str
 def outline_of_point(first: RunRecord) -> Content:
     """Return what is known of a point before it has results, given its first run."""
     params = settings_of({0: first})[0].params
-    note = _own_parameters(params)
+    note = own_parameters(params)
     return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
 
 
@@ -258,7 +252,7 @@ def _replicate(
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
         parent=point.subject,
-        note=with_error("", _first_error([record])),
+        note=with_error("", first_error([record])),
     )
 
 
@@ -269,30 +263,6 @@ def _drawn(record: RunRecord) -> dict[str, str]:
 
 def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
     return dict(set.intersection(*(set(each.items()) for each in mappings)))
-
-
-def _own_parameters(params: Mapping[str, str]) -> str:
-    """Return a description with the user's parameters. MLflow's own list is in alphabetical order."""
-    own = (
-        f"{key.removeprefix(OWN)} = {value}" for key, value in params.items() if key.startswith(OWN)
-    )
-    return shortened(for_markdown(", ".join(own)), MAX_NOTE)
-
-
-def error_of_run(run_key: str, label: str, state: str, error: str) -> str:
-    """Say in Markdown why a run has no result, with the innermost lines of the model."""
-    first, *frames = error.split("\n")
-    lines = [first, *frames[-MAX_FRAMES:], f"run {run_key[:12]} ({label}): {state}"]
-    return "\n\n".join(for_markdown(shortened(without_logins(x.strip()), MAX_LINE)) for x in lines)
-
-
-def _first_error(records: Sequence[RunRecord]) -> str:
-    return next((error_of_run(r.run_id, r.label, r.state, r.error) for r in records if r.error), "")
-
-
-def with_error(note: str, error: str) -> str:
-    """Return a description that begins with an error, if there is one. MLflow shows only its start."""
-    return f"{error}\n\n{note}".strip()[:MAX_NOTE] if error else note
 
 
 def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
@@ -382,31 +352,3 @@ class _Curves:
         if (curves := self._thinned.get(index)) is None:
             return []
         return curves.values((_start_ms(self.groups[index]) + curves.steps).tolist())
-
-
-def _within_limit(note: str) -> str:
-    if len(note) <= MAX_NOTE:
-        return note
-    return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
-
-
-def describe_experiment(outcome: Outcome) -> str:
-    """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
-    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
-    verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
-    text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
-    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
-        text += " In curves, runs that stopped early keep their final value."
-    if any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records):
-        text += f" {SPANS}" * outcome.conclusion.is_sample
-    figure = outcome.figure
-    address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
-    parts = [
-        findings_in_markdown(outcome.conclusion, "**{}**", address),
-        text,
-        _first_error(outcome.results.records),
-    ]
-    if comparison is not None:
-        adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
-        parts.append(f"All comparisons{adjusted}: `comparison.json`")
-    return _within_limit("\n\n".join(filter(None, parts)))

@@ -17,10 +17,11 @@ from prefect.states import Failed
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.tasks.compare import compare_points
+from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.failures import BatchHasFailures
 from quorumlab.tasks.execution.orchestrator import P, Result
-from quorumlab.tasks.execution.simulate_batch import BatchContext, simulate_batch
+from quorumlab.tasks.execution.simulate_batch import simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.publish import publish as _publish

@@ -39,9 +39,9 @@ from quorumlab.tasks.mlflow.content import (
     Content,
     outline_of_point,
     outline_of_whole,
-    with_error,
 )
 from quorumlab.tasks.mlflow.creation import end_run
+from quorumlab.tasks.mlflow.descriptions import with_error
 from quorumlab.tasks.mlflow.groups import follow_renames, provide_group
 from quorumlab.tasks.mlflow.live.tally import PointTally, Tally
 from quorumlab.tasks.mlflow.names import RESULT, first_result

@@ -18,8 +18,9 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, from_json
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.text.escaping import mlflow_keys
-from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES, error_of_run
+from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES
 from quorumlab.tasks.mlflow.curves import BOUNDS
+from quorumlab.tasks.mlflow.descriptions import error_of_run
 
 
 @dataclass

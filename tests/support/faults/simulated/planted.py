@@ -45,7 +45,7 @@ from quorumlab.sim_core.ledger import (
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.system.machine.operating_system import usable_processors
 from quorumlab.tasks import publish
-from quorumlab.tasks.execution import simulate_batch
+from quorumlab.tasks.execution import batch_segments, simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs
 from tests.support.faults.simulated.schedules import simulator
 
@@ -59,6 +59,7 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     retention: ("find_garbage", "remove_garbage"),
     writer: ("LedgerWriter._write", "LedgerWriter._commit", "LedgerWriter.__exit__"),
     simulate_batch: ("simulate_batch", "_Work", "load_checkpoint"),
+    batch_segments: ("BatchSegments",),
     mlflow_runs: ("publish_experiment", "_provide", "_create", "_delete"),
     publish: ("publish",),
     reconcile: ("find_repairs", "_unpublished", "repair"),
@@ -78,6 +79,7 @@ TESTS = {
     retention: ("sim_core/ledger/test_retention",),
     writer: ("sim_core/ledger/test_writer",),
     simulate_batch: ("tasks/execution/test_simulate_batch",),
+    batch_segments: ("tasks/execution/test_simulate_batch",),
     mlflow_runs: ("../integration/tasks/mlflow/test_tracking",),
     publish: ("flows/test_experiment", "../integration/tasks/mlflow/test_tracking"),
     reconcile: ("flows/cli/commands/test_reconcile",),

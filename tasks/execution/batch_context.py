@@ -1,0 +1,62 @@
+"""What the batches of a round share with each other, and with the loop that hands them out.
+
+Each batch runs in a thread of the driver. It reports to the loop in `tasks/simulate.py` by appending
+to a queue here, such as `returned`, which that loop empties about once a second.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+
+from quorumlab.sim_core.ledger.writer import LedgerWriter
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.failures import Failures
+from quorumlab.tasks.execution.find_warm_ups import WarmUps
+from quorumlab.tasks.execution.isolation_cost import IsolationCost
+from quorumlab.tasks.execution.schedule import Pace
+from quorumlab.tasks.execution.shared_runs import SharedRuns
+from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
+from quorumlab.tasks.execution.workload import Workload
+from quorumlab.tasks.monitoring.utilisation import Occupancy
+from quorumlab.tasks.session import Session
+
+
+class BatchContext:
+    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
+
+    def __init__(
+        self,
+        session: Session,
+        writer: LedgerWriter,
+        executor: Executor,
+        occupancy: Occupancy,
+        pace: Pace | None = None,
+        workload: Workload | None = None,
+        isolation: IsolationCost | None = None,
+        failures: Failures | None = None,
+    ) -> None:
+        self.session = session
+        self.writer = writer
+        self.executor = executor
+        self.occupancy = occupancy
+        self.pace = pace or Pace()
+        self.isolation = isolation or IsolationCost(session.note)
+        self.failures = failures or Failures(session)
+        self.steps = 0
+        """Steps that were committed."""
+        self.errors: dict[str, str] = {}
+        """Why runs have failed, by run key."""
+        self.deliverable: deque[tuple[str, int, int]] = deque()
+        """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
+        self.workload, self.unfinished = workload or Workload(), UnfinishedRuns(session)
+        self.returned: deque[RunSpec] = deque()
+        """Runs that were behind a slow one, and need another batch."""
+        self.warm_ups: WarmUps | None = None
+        """Set if runs can start from the warm-ups of others."""
+        self.warmed_up: deque[str] = deque()
+        """Keys of the runs whose warm-up is in the ledger now."""
+        self.shared = SharedRuns(session, self.workload.end)
+        self.stopping = threading.Event()
+        """Set when the experiment ends early: batches release the runs that are not over."""

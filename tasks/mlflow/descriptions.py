@@ -1,0 +1,74 @@
+"""The descriptions of MLflow runs, in Markdown: the answer, the parameters, or why a run has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from urllib.parse import quote
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.text.messages import shortened, without_logins
+from quorumlab.tasks.mlflow.creation import OWN_RUN
+from quorumlab.tasks.mlflow.curves import FEWER_ROWS, SPANS
+from quorumlab.tasks.mlflow.names import OWN
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.markdown import findings_in_markdown
+
+MAX_FRAMES, MAX_LINE = 3, 300
+MAX_NOTE = 3_000
+"""Characters of a description, which leaves room for a link to the points, and for users."""
+
+
+def own_parameters(params: Mapping[str, str]) -> str:
+    """Return a description with the user's parameters. MLflow's own list is in alphabetical order."""
+    own = (
+        f"{key.removeprefix(OWN)} = {value}" for key, value in params.items() if key.startswith(OWN)
+    )
+    return shortened(for_markdown(", ".join(own)), MAX_NOTE)
+
+
+def error_of_run(run_key: str, label: str, state: str, error: str) -> str:
+    """Say in Markdown why a run has no result, with the innermost lines of the model."""
+    first, *frames = error.split("\n")
+    lines = [first, *frames[-MAX_FRAMES:], f"run {run_key[:12]} ({label}): {state}"]
+    return "\n\n".join(for_markdown(shortened(without_logins(x.strip()), MAX_LINE)) for x in lines)
+
+
+def first_error(records: Sequence[RunRecord]) -> str:
+    """Return `error_of_run` for the first of these runs that has an error, or an empty text."""
+    return next((error_of_run(r.run_id, r.label, r.state, r.error) for r in records if r.error), "")
+
+
+def with_error(note: str, error: str) -> str:
+    """Return a description that begins with an error, if there is one. MLflow shows only its start."""
+    return f"{error}\n\n{note}".strip()[:MAX_NOTE] if error else note
+
+
+def _within_limit(note: str) -> str:
+    if len(note) <= MAX_NOTE:
+        return note
+    return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
+
+
+def describe_experiment(outcome: Outcome) -> str:
+    """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
+    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
+    verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
+    text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
+    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
+        text += " In curves, runs that stopped early keep their final value."
+    is_long = any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records)
+    if is_long and outcome.conclusion.is_sample:
+        text += f" {SPANS}"
+    figure = outcome.figure
+    address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
+    parts = [
+        findings_in_markdown(outcome.conclusion, "**{}**", address),
+        text,
+        first_error(outcome.results.records),
+    ]
+    if comparison is not None:
+        adjusted = ", adjusted after Holm" if comparison.n_tests else ""
+        parts.append(f"All comparisons{adjusted}: `comparison.json`")
+    return _within_limit("\n\n".join(filter(None, parts)))
