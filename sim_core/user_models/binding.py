@@ -1,6 +1,28 @@
-"""How a user's model is driven: what is called, what gets the seed, what ends a run, what is read.
+"""The binding: what is called, what gets the seed, what ends a run, and what is read.
 
-`detection` makes it, the experiment stores it, and the worker executes it.
+A user's model declares none of this, so `detection/` guesses it once, before the first run. The
+binding is stored with the experiment's settings, and the model's process only executes it. If each
+run guessed anew, a better guess in a later release would change a replay or a resumed run.
+
+Its `kind` says how the model is run:
+
+    function   one call                      hydra     one call, with parameters as overrides
+    method     one call of, say, `run()`     script    a Python file or notebook, from top to bottom
+    steps      repeated calls of `step()`    command   a shell command with `{NAME}` for its values
+    agentpy    as AgentPy runs its models    program   a program that answers requests in JSON
+
+A Mesa model that collects at the start of its `step()` gets a binding such as
+
+    Binding(kind="steps", seed_parameter="rng", stop_when="not running",
+            source="collectors", read_again=("datacollector",), ...)
+
+The binding as a whole is no part of a run's key, so that stored runs keep their keys when detection
+improves. Two fields do affect the key (see `External.identity` in `model.py`):
+
+- `corrections` names the guesses that an earlier release may have got wrong for this model. They enter
+  the key, so that possibly wrong results are not reused.
+- `confirmed` names settings that only repeat what would have been guessed. They are left out of the
+  key, so that writing a guess down does not repeat the runs.
 """
 
 from __future__ import annotations
@@ -22,7 +44,7 @@ STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
 
 
 class FirstLook(Frozen):
-    """What a first look at the running model has shown."""
+    """What the trial of the model has shown. It is stored, and serves later experiments too."""
 
     answers: bool | None = None
     """Whether a command without braces answers a request in JSON."""
@@ -41,16 +63,16 @@ class FirstLook(Frozen):
     can_end: Added[bool | None] = None
     """Whether the code that the steps have loaded can clear `running`. None in older trials."""
     has_dictionaries: Added[bool | None] = None
-    """Whether it reports nothing, and has dictionaries that may hold its results. None in older trials."""
+    """Whether the model reports nothing, but has dictionaries. None in older trials."""
 
     @property
     def has_missed_dictionaries(self) -> bool:
-        """Whether it is of a release that did not look for them, and the model may have some."""
+        """Whether an earlier release made the trial, and may have overlooked dictionaries."""
         return self.has_dictionaries is None and self.source == "attributes"
 
     @property
     def is_outdated(self) -> bool:
-        """Whether it says `first`, and is of a release that said so for `mixed` too."""
+        """Whether a collector is marked `first` by a release that used this word for `mixed` too."""
         return self.can_end is None and "first" in self.collects.values()
 
     @property
@@ -95,7 +117,7 @@ class Binding(Frozen):
 
     @property
     def is_python(self) -> bool:
-        """Whether the model's code runs in the worker's own Python."""
+        """Whether the model's process runs the model itself, and starts no other program for it."""
         return self.kind not in ("command", "program")
 
     @property

@@ -1,4 +1,7 @@
-"""A binding in a few lines for the user."""
+"""Describe a binding for the user, in the lines that a command prints before the runs.
+
+Each decision that the user has not made is marked "(guessed)", so that a wrong guess can be seen.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,21 @@
-"""Which runs of a user's model have a warm-up in common, and what one takes over from another."""
+"""Decide which runs of a user's model have a warm-up in common, and what one takes over from another.
+
+The *warm-up* is the part of a run before its intervention. With
+
+    intervention.step=400 intervention.tax=0,0.01,0.05
+
+the three runs of a seed are alike for 400 steps. One of them, the *leader*, simulates these steps and
+takes a checkpoint. The others, its *followers*, resume from that checkpoint. `runs/warm_ups.py`
+organises this for any model, and asks the model two questions, which are answered here:
+
+1. `warm_up_of`: which runs are alike until then? Those whose keys hash the same settings, apart from
+   the intervention and the code hash.
+2. `state_for_branch`: may this run start from that checkpoint? Only if the leader has allowed it (see
+   `shared_warm_up.py`), and nothing that the leader had used until then has changed since.
+
+The code hash is left out of the first question on purpose. A user who edits only the file of a policy
+gets a new code hash, and yet the warm-up is the same. The second question keeps that safe.
+"""
 
 from __future__ import annotations
 
@@ -35,10 +52,12 @@ class ExternalBranching(Branching, StoredWarmUps):
         return settings.model_copy(update={SECTION: {}})
 
     def warm_up_of(self, identity: Mapping[str, Any]) -> WarmUp:
-        """Leave out the intervention, what is drawn for it, and the version of the code."""
+        """Return a run's warm-up. Leave out the intervention, its draws, and the code hash."""
         settings = {k: v for k, v in identity.items() if k not in (SECTION, DRAWN, "code")}
         drawn = identity.get(DRAWN) or {}
-        if INTERPOLATIONS not in identity:  # or a parameter may follow such a draw
+        # With interpolations, a parameter may be computed from a draw for the intervention. That
+        # draw then affects the warm-up too.
+        if INTERPOLATIONS not in identity:
             drawn = {key: value for key, value in drawn.items() if not is_within(key, [SECTION])}
         step = stored_setting(identity, f"{SECTION}.{STEP}")
         end = int(step) if isinstance(step, int | float) else None
@@ -47,14 +66,15 @@ class ExternalBranching(Branching, StoredWarmUps):
     def state_for_branch(
         self, settings: ExternalSettings, state: Arrays, *, is_same_version: bool
     ) -> Arrays | None:
-        """Return the state without what belongs to its own run.
+        """Return the leader's state for a follower, or None if the follower must simulate the warm-up.
 
-        The file of a policy is first read at its step. So a warm-up stays valid when only that file
-        changes: its record of what it has used then agrees with the new version too.
+        The file of a policy is first read at the intervention's step. So a warm-up stays valid when only
+        that file changes: the record of the files that it has used agrees with the new version too.
         """
         saved = Saved.of(state)
         if settings.checkpoints is False or not saved.may_branch:
             return None
+        # Without a record of the used files, nothing shows that the edit has spared the warm-up.
         if not is_same_version and not saved.used:
             return None
         provenance = Provenance.of(load_model(settings.model))
@@ -62,7 +82,7 @@ class ExternalBranching(Branching, StoredWarmUps):
             return None
         return replace(
             saved,
-            appended={},  # the other run has delivered these rows, and this one has not
+            appended={},  # the leader has delivered these rows, and the follower has not
             first_responses=[],
             verdict={},
             why_started_over="",

@@ -1,4 +1,22 @@
-"""The files that hold a model's parameters, and their contents for one run."""
+"""Decide which of a run's parameters go into which file, and return the contents of these files.
+
+Many models take no arguments, and read their values from a file. To sweep such a model unchanged, each
+run gets its own edit of that file, in the private copy. The user's own file is never touched. There
+are three kinds of such files:
+
+- The model itself, if it is a script or a notebook. Its constants, such as `BEDS = 20`, are parameters.
+- The `parameter_file`, whose keys are parameters.
+- The `templates`, in which `{{beds}}` marks the place of a value.
+
+The first two are *editable*: they hold defaults, and only values that differ from these are replaced.
+A template holds no values, so all its fields are filled in each run. `edits/` knows the formats.
+
+For example, with `parameter_file=config.yaml parameters.ward.beds=30`, the line `beds: 20` under
+`ward:` becomes `beds: 30`. If the file has a key `seed`, that gets the run's seed.
+
+`signatures.py` adds these names to the model's own parameters, `request.py` asks for a run's contents,
+and `LoadedModel.ask` writes them into the private copy.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +60,7 @@ class EditedFiles:
         self.originals: dict[str, bytes] = {}
         self.editables: dict[str, Document] = {}
         self.notebook: str | None = None
-        """The name of the model, if it is a notebook. Its content here is its code."""
+        """The name of the model, if it is a notebook. `originals` has its source, not its JSON."""
         if script is not None:
             self._add_script(settings.program, script)
         if settings.parameter_file is not None:
@@ -52,6 +70,8 @@ class EditedFiles:
         self.templates = {name: Template(name, self.originals[name]) for name in names}
         self.takes: dict[str, set[str]] = {}
         """The top-level parameters of each editable file."""
+        # The parameter file comes first, so that a script does not claim the names that it computes
+        # from that file.
         for name, file in reversed(self.editables.items()):
             # In a script, `rate = config["rate"] / 60` is no place for the file's `rate`.
             computed = file.others.keys() - set().union(*self.takes.values())
@@ -75,9 +95,10 @@ class EditedFiles:
         seeds: Mapping[str, int],
         taken: Collection[str] = (),
     ) -> dict[str, bytes]:
-        """Return the files of a run: with its `changed` values, and templates with all `parameters`.
+        """Return a run's files. Editable ones get the `changed` values, templates all `parameters`.
 
-        A seed that is `taken` by an argument, or by an earlier file, gets a value of its own.
+        `taken` names the seeds that the model already gets as arguments. If a file has such a seed too,
+        or an earlier file has, it gets a derived value, so that no two streams are the same.
 
         Raises:
             ConfigurationError: a key is unknown, or a value cannot be written there.

@@ -3,7 +3,9 @@
     intervention: {step: 400, tax: 0.01, bank: {rate: 2}}           # two assignments
     intervention: {step: 400, apply: "policies.py:lockdown", days: 14}    # lockdown(model, days=14)
 
-The names are the model's own, so no schema knows them. `trials/intervention.py` asks the model.
+The names are the model's own, so no schema knows them. This module checks only the form of the section.
+`trials/intervention.py` asks the model whether the names exist, `model_process/calling/intervention.py`
+makes the change, and `branching.py` lets runs share the steps before it.
 """
 
 from __future__ import annotations
@@ -109,7 +111,7 @@ def _factors(values: Mapping[str, Any]) -> Iterator[tuple[str, str, Any]]:
 
 
 def _from_the_project(function: str) -> str:
-    """Return a function with a relative path, which in a run leads into its copy of the project."""
+    """Return `FILE.py:NAME` with a relative path, so that a run finds it in its private copy."""
     location, name = parts_of(function) or ("", "")
     if not location.endswith(".py"):
         return function

@@ -1,4 +1,21 @@
-"""Choose where a request is executed. Without `/proc`, a trial shows whether a fork will do."""
+"""Choose where a run starts: in a fork of the model's process, or in a new interpreter.
+
+No run may see what an earlier one has left in global variables. A new interpreter for each run ensures
+that, but imports the model again, which takes seconds with Mesa. A fork of the imported model is as
+clean and far quicker. But it loses the threads of its parent, and shares its sockets and locks.
+
+`Forks.isolation` decides, in this order:
+
+1. The setting `isolation` wins: `fork`, `process`, or `none` for no isolation at all.
+2. If the model's import has left an obstacle, such as a thread, runs get a new interpreter.
+   `model_process/forking.py` looks for these obstacles.
+3. Without `/proc`, as on macOS, not all obstacles can be seen. So five steps are run once in a fork and
+   once in a new interpreter. Forks are used if both give the same numbers in time.
+4. Otherwise runs get a fork.
+
+The test in step 3 is short, and can miss a library that rejects a fork later. So if a fork then
+crashes, `Forks.give_up` switches to new interpreters, and the run starts over.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +34,15 @@ class Forks:
     """What is known about the forks of one model's process."""
 
     is_proved: bool | None = None
-    """The result of the trial, if there was one."""
+    """Whether a fork has agreed with a new interpreter. None if they were not compared."""
 
     def isolation(
         self, request: Request, model: Description, ask: Ask, import_seconds: float
     ) -> str:
-        """Return the user's choice, or else the quickest exact one. A trial never shares a process."""
+        """Return the user's choice, or else the quickest isolation that is exact.
+
+        A trial of the model is isolated even with `isolation=none`, so that it leaves no state to the runs.
+        """
         chosen, is_trial = request["isolation"], request["task"] or request.get("is_protected")
         if chosen is not None and not (chosen == "none" and is_trial):
             return chosen
@@ -34,7 +54,7 @@ class Forks:
         return "process" if self.is_proved is False else "fork"
 
     def give_up(self) -> bool:
-        """After a signal has ended a run, go on with interpreters if only the trial spoke for forks.
+        """After a signal has ended a run, go on with interpreters if only the short test spoke for forks.
 
         Apple's libraries reject a fork with various signals, among them SIGKILL. If the signal had
         another cause, such as a lack of memory, the interpreter gets it too, and the run fails.

@@ -1,4 +1,23 @@
-"""Adapter for user-supplied models. Runs execute in a separate process of the user's Python."""
+"""`External`: the `Model` through which the rest of quorumlab runs a user's model.
+
+The package's docstring has the whole way. quorumlab calls these methods in this order:
+
+1. `complete`, while the settings are composed. It adds the version of the project, its code hash, the
+   binding and the model's default parameters. From then on the settings alone determine a run.
+2. `check` and `identity`, while the runs are planned.
+3. `prepare`, before the first run. It stores the version in the workspace.
+4. `start`, in a worker, for each run.
+
+`identity` decides what makes two runs the same: all settings except `NOT_IN_KEYS`. The model's files
+count through the code hash, and not through their paths, so a project can move. Most of the method's
+conditions leave out a setting that has the value which earlier releases implied. Without them, each
+new setting would change the keys of all stored runs, and no run would be reused.
+
+The number of steps is in the key only if a longer run may begin otherwise than a shorter one. A class
+that is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200.
+
+The other capabilities come from mixins, such as `ExternalBranching` in `branching.py`.
+"""
 
 from __future__ import annotations
 
@@ -193,7 +212,10 @@ class External(
         return on_node(settings, folder, is_installed=is_installed)
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
-        """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
+        """Return the digest of a step's values, without the undefined ones.
+
+        Which gaps are stored depends on where the checkpoints fall, and that depends on the clock.
+        """
         if UNDEFINED[-1] not in records or UNDEFINED not in records:  # one byte is found faster
             return digest_records(kind, n, records)
         entries = np.frombuffer(records, dtype=STEP_METRIC.record, count=n)
@@ -217,7 +239,7 @@ class External(
             identity["corrections"] = list(settings.binding.corrections)
             if "libraries" in settings.binding.corrections:  # see `why_outdated`
                 identity["indirect_libraries"] = True
-        if settings.isolation != "none":  # the others give the same results
+        if settings.isolation != "none":  # a fork and an interpreter give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # the keys of earlier releases
             del identity["seeding"]
@@ -289,11 +311,12 @@ def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
     from quorumlab.sim_core.user_models.reuse import horizons_in_keys
 
     kind, program = binding_of(settings).kind, name_of(settings.program)
-    if kind != "steps":  # the others get their number of steps
+    if kind != "steps":  # other kinds are told their number of steps
         return kind == "program" and bool(settings.checkpoints)
     horizons: set[int] = current_planning_cache().once(
         f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)
     )
+    # Stored runs may have this horizon in their keys. Only a key with it would find them.
     return settings.simulation.steps not in horizons
 
 

@@ -1,4 +1,17 @@
-"""Check the user's parameters against a model's description, and decide what the model is given."""
+"""Check the user's parameters against a model's signature, and decide what the model is given.
+
+Two sets of values differ on purpose. For `def shop(tills=2, arrivals=1.5, seed=None)` and
+`parameters.tills=3`:
+
+- `recorded` gives what the experiment stores: `{"tills": 3, "arrivals": 1.5}`. With the defaults in
+  it, tables show all values, and naming a default makes no new run. The seed is left out.
+- `call_of` gives what the model gets: `{"tills": 3}`. Defaults are not passed back. The model uses
+  its own, as it does by hand.
+
+A name that the model does not declare is refused before any run. A model with `**kwargs` accepts every
+name, so a misspelt one would silently have no effect. Such a name gets a doubt if the model's source
+never mentions it.
+"""
 
 from __future__ import annotations
 
@@ -90,7 +103,7 @@ def _expect_declared(given: Values, signature: Values, place: str) -> None:
 
 
 def _with_text_keys(value: Any) -> Any:
-    """Return a value that survives JSON.
+    """Return a value that survives JSON, whose keys are texts. A marker lists those that were not.
 
     >>> _with_text_keys({1: 0.2})
     {'1': 0.2, '_number_keys_': ['1']}
@@ -131,6 +144,7 @@ def _changed(defaults: Values, values: Values) -> Values:
             parts = _changed(defaults[name], value)
             if parts:
                 changed[name] = parts
+        # As JSON, 1, 1.0 and True differ, although Python calls them equal.
         elif name not in defaults or json.dumps(value, sort_keys=True) != json.dumps(
             defaults[name], sort_keys=True
         ):

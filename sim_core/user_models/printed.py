@@ -1,4 +1,8 @@
-"""What a model's process has printed during its current run."""
+"""What a model's process has printed during its current run.
+
+The output goes to a temporary file, and not into a pipe. Nobody has to read it for the model to go on,
+and it is still there after a crash. Copied environment variables are hidden whenever it is read.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,7 @@ class PrintedOutput:
         return self._read(min(size, most), max(0, size - most)) if size else b""
 
     def replace(self, content: bytes = b"") -> None:
-        """Begin anew. The process must not be printing."""
+        """Replace the content. The process must not be printing."""
         with self._lock:
             if self.size():  # truncating is a write to the disk's journal
                 os.ftruncate(self.descriptor, 0)

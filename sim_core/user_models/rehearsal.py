@@ -1,4 +1,8 @@
-"""The dry run of a user's model."""
+"""The dry run of a user's model: show its binding, and test its seed on whole runs.
+
+Two runs with different seeds should differ, and a repetition with the same seed should agree. Nothing
+is stored.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,8 @@ def rehearse(
         return started.advance(settings.simulation.steps, after_step)[0]
 
     began = time.perf_counter()
-    other = run((seed + 1) % 2**31, is_checked=False)  # it may reach the model as it is
+    # A given seed reaches the model as it is, so the other one must fit every type of seed.
+    other = run((seed + 1) % 2**31, is_checked=False)
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
     notes = [*_model_notes(settings), *_run_notes(one.results, one.details, _seed_note(one, other))]

@@ -1,4 +1,20 @@
-"""The description of a run that a model's process gets."""
+"""Build the request for one run: its seeds, its parameters, and the files that are edited for it.
+
+The request is all that the model's process learns about a run. `model_process/messages.py` lists its
+fields.
+
+The seeds are decided here:
+
+1. The *run's seed* is a hash of the experiment's seed and the replicate's number, such as 996108454 for
+   seed 1 and replicate 0. It does not depend on the point, so all points meet the same random numbers,
+   and their runs can be compared in pairs. With `experiment.seeds`, the model gets those as they are.
+2. The binding's `seed_parameter` gets the run's seed.
+3. Each of its `further_seeds` gets a seed that is derived from the run's seed and the parameter's name,
+   so that no two generators draw the same stream.
+
+`model_process/calling/seeds.py` then seeds the global generators. A parameter or seed that only a file
+has is written into that file (`editing.py`), and is not passed as an argument.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +31,7 @@ from quorumlab.sim_core.user_models.model_process.messages import Request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, Seeding
 
 SENT_FIELDS = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
+"""The fields of the binding that the model's process needs."""
 
 
 @lru_cache(maxsize=256)
@@ -43,7 +60,10 @@ def model_seed(settings: ExternalSettings, replicate: Replicate) -> int:
 
 
 def seeding_of(settings: ExternalSettings) -> Seeding:
-    """Return how generators are seeded. A given seed that no parameter takes goes to all, as by hand."""
+    """Return the `Seeding` of a run.
+
+    A seed from `experiment.seeds` that no parameter takes goes to all generators, as it would by hand.
+    """
     is_for_all = settings.seed_is_given and binding_of(settings).seed_parameter is None
     return "shared" if is_for_all else settings.seeding
 

@@ -1,8 +1,15 @@
-"""The engine's end of the process that imports a model's libraries for all processes of the model.
+"""Start the model's processes on a machine as forks of one that has imported the model's libraries.
 
-The module of the same name in `worker` explains the mechanism. The driver starts that process when it
-first loads the model, and gives its workers a `LibraryServer`, which is only an address. Whenever a fork
-cannot be had, a new interpreter takes its place.
+Importing Mesa takes seconds, and the driver and each worker need a model's process of their own.
+`model_process/shared_libraries.py` explains how one process imports the libraries and then serves forks.
+This module is quorumlab's end of it:
+
+1. The driver starts that process when it first loads the model, and keeps it in a `LibraryProcess`.
+2. It sends each worker an `Offer`. This holds a `LibraryServer`, which is little more than an address.
+3. The worker calls the offer, which puts the address into `ACCEPTED`.
+4. When the worker's `LoadedModel` needs a process, it asks `LibraryServer.fork`.
+
+Whenever a fork cannot be had, a new interpreter takes its place. That costs only time.
 """
 
 from __future__ import annotations
@@ -21,7 +28,7 @@ from quorumlab.sim_core.user_models.model_process.fork_server import short_addre
 from quorumlab.sim_core.user_models.model_process.libraries import COPY
 
 SOCKET = "libraries"
-"""Its name among quorumlab's own files in the driver's copy, which only this user can enter."""
+"""The socket's name. It lies in the driver's private copy, which only this user can enter."""
 
 
 @dataclass(frozen=True)
@@ -67,7 +74,8 @@ ACCEPTED: dict[Hashable, LibraryServer] = {}
 class Offer:
     """Lets a worker start the model's processes as forks of the driver's libraries, when it is called.
 
-    The libraries' process lives as long as the driver holds the offer, even if its host is closed.
+    The libraries' process lives as long as the driver holds the offer, even if the
+    `LoadedModel` that has started it is closed.
     """
 
     def __init__(
@@ -76,6 +84,7 @@ class Offer:
         self._offered, self._process = {model: server}, process
 
     def __getstate__(self) -> dict[str, object]:
+        # A worker gets only the address. The process stays the driver's to end.
         return {"_offered": self._offered}
 
     def __call__(self) -> None:

@@ -1,4 +1,20 @@
-"""What one run of a user's model does so that others can start from its warm-up, and what it says if not."""
+"""Decide during a run whether other runs may start from its warm-up, and say why if they may not.
+
+`branching.py` has the terms, and decides which runs are alike. This module covers what only shows
+while the model runs. A follower gets the leader's checkpoint, which holds the model's state and its
+private copy of the project, but no file outside that copy. So at the end of the warm-up:
+
+- If the model has written `/data/cache.npy`, a follower would not find the file as it was at that
+  step. The warm-up is not shared, and a warning says so.
+- If the model has only appended to `/data/log.txt`, and never read it, no result depends on it. The
+  warm-up is shared, and a warning says that followers do not append those lines again.
+
+A warm-up is also given up if a follower cannot resume from it, or if the model's process reports that
+it cannot be shared. That costs only time: each run then simulates its own warm-up.
+
+The reason is remembered in the `LoadedModel`, for these parameters and this step, so that the later
+runs of the same worker do not try again.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +54,7 @@ CANNOT_RESUME = Doubt(NOT_SHARED, f"{OWN_WARM_UP} the saved one cannot be used: 
 
 
 class SharedWarmUp:
-    """The warm-up of one run. The host remembers what cannot be shared, so that later runs do not try."""
+    """The warm-up of one run."""
 
     def __init__(self, settings: ExternalSettings, loaded: LoadedModel) -> None:
         self._loaded, self._appends = loaded, list[Doubt]()
@@ -54,7 +70,7 @@ class SharedWarmUp:
         return self._loaded.unshared_warm_ups.get(self._key)
 
     def give_up(self, reason: Doubt) -> None:
-        """Let no later run of this host save this warm-up, or start from it."""
+        """Let no later run of this `LoadedModel` save this warm-up, or start from it."""
         if self._key:
             self._loaded.unshared_warm_ups.setdefault(self._key, reason)
 
@@ -63,7 +79,10 @@ class SharedWarmUp:
         self.give_up(replace(CANNOT_RESUME, subjects=(why,)))
 
     def files_after(self, step: int) -> list[str]:
-        """Return the policy's file by its name in the project, if a step is within the warm-up."""
+        """Return the policy's file by its name in the project, while `step` is within the warm-up.
+
+        A run normally reads that file only at the intervention, so the warm-up need not depend on it.
+        """
         parts = parts_of(self._function) if isinstance(self._function, str) else None
         if parts is None or self.end is None or step > self.end:
             return []
@@ -73,8 +92,8 @@ class SharedWarmUp:
     def may_branch(self, opened: Opened, step: int) -> bool:
         """Return whether other runs can start from a checkpoint, given the files that were opened so far.
 
-        A checkpoint holds the run's private copy of the project, but no file outside it. Another run would
-        find such a file as this one has left it at its end, or as its own constructor has emptied it.
+        A checkpoint holds no file outside the private copy. A follower would find such a file as the
+        leader has left it at its end, or as the follower's own constructor has emptied it.
         """
         if self.end is None or step > self.end:
             return False
@@ -94,7 +113,7 @@ class SharedWarmUp:
         return is_of_the_model and path.exists() and not self._loaded.checkout.is_private(path)
 
     def warnings(self, of_the_model: Iterable[Any]) -> list[Doubt]:
-        """Return what a run must say about its warm-up, after learning from the warnings of its process."""
+        """Return the run's warnings about its warm-up. Give it up if the model's process has done so."""
         for warning in map(from_stored, of_the_model):
             if isinstance(warning, Doubt) and warning.code == NOT_SHARED:
                 self.give_up(warning)

@@ -1,7 +1,21 @@
-"""The parameters that a model takes, from its code and from the files that are edited for it.
+"""Collect the parameters that a model takes, from its source and from the files that are edited for it.
 
-A signature has plain defaults under `parameters`, names without a default under `needed`, other
-names under `others`, and the signatures of nested `objects`.
+A *signature* is a dictionary. The model's process makes it for a function or class, and this module
+adds the names of a script's constants, of the `parameter_file` and of the `templates`. Its main keys are:
+
+    parameters     the names that have a default which JSON can hold, with these defaults
+    needed         the names without a default
+    others         the names whose default is not recorded, such as an object or a computed value
+    objects        for each argument that is built from nested parameters, its own signature
+    takes_any      whether unknown names are accepted too, as with `**kwargs`
+    of_files       the names that go only into files, and are not passed as arguments
+    unlike_seeds   the names that must not be taken for a seed, whatever they are called
+
+For `def shop(tills, arrivals=1.5)` with a `parameter_file` that holds `wage: 12`, `needed` is
+`["tills"]`, `parameters` is `{"arrivals": 1.5, "wage": 12}`, and `of_files` is `{"wage"}`.
+
+A value that equals its recorded default is not passed to the model (see `parameters.py`). So a default
+that is in doubt moves to `others`, where every given value is passed.
 """
 
 from __future__ import annotations
@@ -58,7 +72,7 @@ def _add_defaults(signature: Values, defaults: Values) -> None:
     for name, value in defaults.items():
         if name not in names_of(signature):
             signature["parameters"][name] = value
-        elif signature["parameters"].get(name, value) != value:  # it has two defaults
+        elif signature["parameters"].get(name, value) != value:  # the source and the file disagree
             del signature["parameters"][name]
             signature["others"].append(name)
 

@@ -1,4 +1,8 @@
-"""A model's process that has imported its libraries, and waits for the model's next version."""
+"""A model's process that has imported its libraries, and waits for the model's next version.
+
+`--watch` starts one while it waits for an edit, so that the next round need not wait for the import of
+Mesa. The process pauses before any of the user's own source (`model_process/calling/head_start.py`).
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from quorumlab.sim_core.versions.checkout import Checkout
 
 
 class Spare:
-    """The engine's end of `head_start`. If anything is amiss, a new process takes its place."""
+    """quorumlab's handle on a waiting process. If anything is amiss, a new process takes its place."""
 
     def __init__(self, checkout: Checkout, process: ModelProcess, conditions: object) -> None:
         """`conditions` are all that the process was started with."""
@@ -16,7 +20,7 @@ class Spare:
         process.send({})
 
     def await_pause(self) -> None:
-        """Wait until the process leaves its copy alone."""
+        """Wait until the process has paused. Only then may its private copy be changed."""
         self._advance(is_sent=True)
 
     def resume(self, conditions: object) -> ModelProcess | None:

@@ -1,4 +1,9 @@
-"""Ask the processes of a model for their stacks. See `model_process/position.py` for their side."""
+"""Ask the processes of a model where they stand, for a run that hangs or takes long.
+
+Each of the model's Python processes holds one file open, and writes its stacks into it when it gets a
+signal (`model_process/position.py`). That needs no right to trace a process. Other programs are only
+named. quorumlab's own frames are left out, and paths are shown as the user knows them.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +39,7 @@ def stack_below(pid: int, file: Path, copy: str) -> str:
         fcntl.flock(answers, fcntl.LOCK_EX)
         for process in psutil.Process(pid).children(recursive=True)[:MAX_PROCESSES]:
             with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                # Only a process that has the file open can answer.
                 if any(each.path == str(file.resolve()) for each in process.open_files()):
                     parts += _threads(_ask(process, answers), Path(process.cwd()))
                 elif not process.children():
@@ -49,6 +55,7 @@ def _ask(process: psutil.Process, answers: IO[bytes]) -> str:
     while time.monotonic() < end:
         time.sleep(PAUSE_SECONDS)
         before, size = size, os.fstat(answers.fileno()).st_size
+        # The answer has no end mark. It is complete when the file has stopped growing.
         if size and size == before:
             break
     text = os.pread(answers.fileno(), size, 0).decode(errors="replace")

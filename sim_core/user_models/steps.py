@@ -1,4 +1,9 @@
-"""Read the steps in a model's responses, of which one may stand for several; see `gathered`."""
+"""Turn the steps in a model's responses into series.
+
+A message for each step would take longer than a quick step. So one response may stand for several
+steps with the same metrics (`model_process/gathering.py`). Its `metrics` are those of the last step,
+and `earlier` has the values of the steps before, as floats in base64.
+"""
 
 from __future__ import annotations
 

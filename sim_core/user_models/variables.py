@@ -1,4 +1,12 @@
-"""The environment variables that a configuration gives a user's model."""
+"""The environment variables that a configuration gives a user's model.
+
+The settings are Hydra's own. `env_set` has values that are stored and enter the key of a run.
+`env_copy` names variables of the command, such as a password. Their values are never stored, and
+`$NAME` stands for them wherever a model prints them.
+
+The numbers of threads and the hash seed are always set, because results would otherwise differ between
+machines and between processes.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +23,7 @@ from quorumlab.sim_core.text.messages import shown
 
 ENV_SET, ENV_COPY = "hydra.job.env_set", "hydra.job.env_copy"
 THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
-"""The others follow the first, as they do by hand."""
+"""Unless they are set, the second and third take the value of the first, as they do by hand."""
 THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
 """NumPy uses Apple's Accelerate there, which reads only this. It follows too, unless it is copied."""
 HASH_SEED = "PYTHONHASHSEED"
@@ -80,6 +88,7 @@ class JobSection(Frozen):
 
     def without_secrets(self, text: str) -> str:
         """Return a text with `$NAME` in place of each copied value."""
+        # The longest value comes first, since it may contain a shorter one.
         for name, value in sorted(self.copied().items(), key=lambda pair: -len(pair[1])):
             if len(value) >= MIN_SECRET:
                 text = text.replace(value, f"${name}").replace(repr(value)[1:-1], f"${name}")

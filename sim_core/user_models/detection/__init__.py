@@ -1,1 +1,11 @@
-"""All guesses about a user's model: from its signatures, their types and one trial."""
+"""Guess how a user's model is to be run. The result is its binding (see `binding.py`).
+
+The guesses rest on the model's *description*, which its process makes without running it, and where
+that is not enough on one *trial* of a few steps. A setting of the user's always wins over a guess.
+
+- `detect.py` decides the kind of model, the number of steps, what ends a run, and when it is read.
+- `seeds.py` decides which parameters take a seed.
+
+For `def shop(tills=2, seed=None)`, the description is enough: the model is called once for each run, and
+`seed` gets the run's seed. A Mesa model needs a trial, which shows when it collects its values.
+"""

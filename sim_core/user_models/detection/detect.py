@@ -1,4 +1,28 @@
-"""Choose the binding of a model. What the user has declared is taken as it is."""
+"""Choose the binding of a model. What the user has declared is taken as it is.
+
+`detected` decides in this order:
+
+1. The kind (`_way_of`). A function, a script or a command with braces shows it by its form. A command
+   without braces is started once, to see whether it answers a request in JSON. A class is stepped if it
+   has its own `step()` and shows where a step's values are: it is a Mesa model, or has `metrics()` or
+   a collector. Otherwise a method such as `run()` is called, if the class has one.
+2. The parameters that take seeds (`seeds.py`).
+3. The number of steps (`_steps`), and which generators need seeds of their own (`_seeding`).
+4. For a class that is stepped, what ends a run and when its values are read (`_of_steps`).
+
+The last needs the trial of the model, because the source does not tell two things:
+
+- `running` ends a run only if it is a boolean. In a model of a factory it may count the machines at work.
+- Many Mesa models collect at the start of `step()`. Their table then lags one step behind, and never
+  has the final state. For such a collector, the reporters are read again after each step. If some values
+  change before the collection and others after it, the table is taken as the model has made it.
+
+One trial serves all experiments of a version. A trial for each point could double the cost of a sweep.
+A function gets none, because it would take a whole run.
+
+Whoever changes a guess must add a name to `corrections` for the models that it affects. Their runs then
+get new keys, and the stored runs of all other models are still reused.
+"""
 
 from __future__ import annotations
 
@@ -126,6 +150,7 @@ def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSet
     """Return settings that have a binding, also if a release before 0.3.0 has stored them."""
     if settings.binding is not None:
         return settings
+    # The entry holds the settings too, so that their id cannot pass to another object.
     if id(settings) not in loaded.bound:
         is_program = (
             described(loaded)["form"] in ("command", "script") and "{" not in settings.program
@@ -142,6 +167,7 @@ def _way_of(
     """Return the kind of a model, the method that runs it, and the trial if that has decided."""
     description = loaded.description
     form, has_braces = description["form"], "{" in settings.program
+    # An executable script can be a Python model or a command, so it is decided like a command.
     if form == "command" or description.get("may_be_started"):
         if settings.run_as is not None or has_braces:
             return settings.run_as or "command", "", None

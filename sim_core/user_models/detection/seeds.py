@@ -1,4 +1,19 @@
-"""Guess which parameters take a seed."""
+"""Guess which parameters of a model take a seed.
+
+A missed seed makes all replicates equal, and a wrong one overwrites a real parameter. So:
+
+1. A parameter is a candidate if it has one of the `SEED_NAMES`, or takes a generator, or has a name
+   such as `rep` of which the model's source makes a seed. Nested parameters count too.
+2. A candidate is dropped if its default is no integer, generator or None. `seed=0.1` is something else.
+3. The outermost candidate with the most usual name is the *first*, and gets the run's seed.
+4. The other candidates are *further seeds*, and get derived seeds. One that is None by default, beside
+   the first or below it, gets none: the model usually falls back on the first.
+
+For `def town(seed=1, random_seed=2, layout_seed=3)`, `seed` is the first, and `random_seed` is a further
+seed. `layout_seed` only gets a warning, because such a seed is often meant to stay fixed.
+
+The settings `seed_parameter` and `further_seeds` replace the guesses.
+"""
 
 from __future__ import annotations
 
@@ -56,6 +71,8 @@ class SeedGuess:
         is_free = value_at(settings.parameters, first or "") is None
         self.is_confirmed = is_as_guessed and is_free and settings.further_seeds is not None
         """Whether the user's keys say what would have been guessed."""
+        # An earlier release may have taken the refused name for the seed, so this changes the run
+        # keys.
         self.has_refused_a_name = usual != ranked and (named is None or self.is_confirmed)
         self._expect_valid()
 

@@ -1,4 +1,8 @@
-"""Decide which values of a file are recorded as defaults."""
+"""Decide which values of a parameter file are stored with an experiment, as its defaults.
+
+Stored defaults appear in the ledger, in reports and in MLflow. So passwords, large tables and values
+that JSON cannot hold are left out. Their names stay known as `others`, and a run can still set them.
+"""
 
 from __future__ import annotations
 

@@ -26,7 +26,8 @@ Edits = dict[Path, Any]
 class Document(ABC):
     """A file whose nested values can be changed, while all its other bytes stay.
 
-    `conflicts` says why some cannot be set; `hidden` are not recorded.
+    A subclass reads the `values`, and implements `_written`. `conflicts` gives the reason for each path
+    that cannot be set. The paths in `hidden` can be set, but their values are not recorded as defaults.
     """
 
     defaults: Values

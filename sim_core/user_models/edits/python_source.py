@@ -1,4 +1,8 @@
-"""Edit the constants of a Python script."""
+"""Edit the constants of a Python script or parameter file, such as `BEDS = 20`.
+
+The text is edited, because a value that is set after the import would come too late for lines such as
+`CAPACITY = 2 * BEDS`. `model_process/calling/constants.py` finds the constants and their places.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Edit the values of a TOML file."""
+"""Edit the values of a TOML file.
+
+tomlkit keeps comments and layout, so this format needs no spans of its own. The result is checked with
+another parser, the standard library's.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,7 @@ class TomlFile(Document):
         return value
 
     def _written(self, edits: Edits) -> str:
-        document = tomlkit.parse(self._text.body)  # a copy takes as long
+        document = tomlkit.parse(self._text.body)  # copying a parsed one would take as long
         wanted = tomllib.loads(self._text.body)
         for (*tables, key), value in edits.items():
             table: Any = document

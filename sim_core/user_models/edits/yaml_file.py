@@ -1,4 +1,17 @@
-"""Edit the values of a YAML file."""
+"""Edit the values of a YAML file.
+
+`Loader` notes the `Place` of each value in the text, and a new value replaces that span on one line.
+Three features of YAML need care:
+
+    base: &usual {beds: 20}     # an anchor: a new value here also changes its aliases
+    north: *usual               # an alias: it can be replaced whole, but not in a part
+    south:
+      <<: *usual                # a merge: `beds: 30` is inserted before this line, and overrides it
+
+The value of an alias or a merged key follows its anchor, so it is not recorded as a default. Nor is a
+value that YAML 1.1 and 1.2 read differently, such as `NO` or `010`, since the model may use either.
+A value with a custom tag is refused, because only the model can read it.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +100,7 @@ Loader.add_implicit_resolver(
 
 
 class YamlFile(Document):
-    """One YAML document. A changed anchor changes its aliases; a changed alias only itself."""
+    """One YAML document."""
 
     def __init__(self, name: str, content: bytes) -> None:
         text = decoded(content)

@@ -1,4 +1,23 @@
-"""The lines of a script that seed and start a model of each kind, and report its results."""
+"""Write the lines of a script's `main()`, which seed a model, run it, and report its results.
+
+Every text in this module is Python source for the script. The functions that it calls, such as
+`report`, are in `parts/`. For a class with `step()` and `metrics()`, the lines are, in short:
+
+    from shop import Shop                                   # _load_and_seed
+    random.seed(1847178260)
+    model = Shop(tills=3, seed=1)                           # _steps
+    step = 0                                                # _loop
+    while step < 100:
+        model.step()
+        result = model.metrics()
+        step += 1
+        report_step(step, METRICS, result, {'result': result})
+    report(METRICS, result, {'result': result}, length=step)    # _report
+
+`METRICS` has the names that the real run has found. A *place* is the source of an expression in which
+the script looks for these names, such as `result` or `*collected(model)`. The first place that has a
+name wins, so the order of places matters.
+"""
 
 from __future__ import annotations
 

@@ -49,7 +49,8 @@ def script_of(
 ) -> str:
     """Return the script of a run that takes at most `steps`. The model is imported, but not run.
 
-    Unless it `is_for_user`, the model's process starts it.
+    With `is_for_user`, the script is for a shell. Otherwise the model's process starts it, and it
+    inherits the run's environment.
 
     Raises:
         ModelFailed: the model cannot be imported, or an argument cannot be written down.
@@ -91,7 +92,11 @@ def likely_mesa_seed(
 
 
 def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
-    """Spell a text without the copied values in it, which a parameter's default may hold."""
+    """Return a string literal in which the values of `env_copy` are read from the environment.
+
+    A parameter's default may hold such a secret. `'key=abc123'` then becomes
+    `'key=$KEY'.replace('$KEY', os.environ['KEY'])`.
+    """
     job = settings.hydra.job
     hidden = job.without_secrets(text[0])
     if hidden == text[0]:
@@ -105,7 +110,10 @@ def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
 
 
 def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
-    """Yield what gives a script the run's environment. Inherited search paths lead into a copy."""
+    """Yield the lines that give a script the run's environment.
+
+    Inherited search paths are kept, because they lead into the private copy.
+    """
     job = settings.hydra.job
     if job.env_copy and not is_inherited:
         yield call_text("expect_variables", *map(repr, job.env_copy))

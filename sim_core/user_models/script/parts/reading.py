@@ -1,7 +1,7 @@
 """Look a metric up by its name.
 
-The worker finds names by listing all values, so each checks the other. Only the readers of text are
-the worker's own.
+The model's process goes the other way: it lists all values, and makes names for them. So each checks
+the other. Only the readers of text are shared with the model's process.
 """
 
 from __future__ import annotations
