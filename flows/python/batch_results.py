@@ -26,6 +26,7 @@ class BatchResults(Results):
         return self._rows[index]
 
     def __bool__(self) -> bool:
+        # Results without rows must not be false, as `__len__` would make them.
         return True
 
     @cached_property

@@ -1,7 +1,15 @@
-"""Name an imported function or class as the command line does.
+"""Name an imported function or class as the command line does, such as `shop.py:shop`.
 
-Runs import the model anew, in other processes. An object is refused if they would get another one.
-A model of `__main__` cannot be imported: `flows/python/notebook` writes a file for it.
+Runs import the model anew, in other processes. If that gave them something else than the object that the
+caller holds, the results would silently be those of another model. So `model_text` refuses:
+
+1. An object that no import gives: a lambda, a partial, a bound method or an instance.
+2. A module whose import would start the experiment again, because the call has no guard.
+3. A module that differs from its file, as after an edit without a reload, or after `shop.RATE = 2`.
+   `imported/` finds such differences.
+4. A module that imports another of the user's, if runs would find a different file of that name.
+
+A model of `__main__` cannot be imported at all. `notebook/` writes a file for it.
 """
 
 from __future__ import annotations
@@ -38,9 +46,9 @@ AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'
 
 
 def model_overrides(model: object, text: str = "") -> list[str]:
-    """Return the overrides for a model. One that is imported runs in this Python, whichever is active.
+    """Return the overrides for a model. `text` names the file of a model from cells or a script.
 
-    `text` names the file of a model from cells or a script.
+    A model that is passed as an object runs in this Python, even if another environment is active.
 
     Raises:
         ConfigurationError: see `model_text` and `choose_model`.

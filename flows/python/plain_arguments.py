@@ -1,4 +1,9 @@
-"""Turn the arguments of `run`, `optimise` and `calibrate` into overrides and given values."""
+"""Turn the arguments of `run`, `optimise` and `calibrate` into overrides and given values.
+
+Settings become Hydra's overrides: `replicates=10` is `experiment.replicates=10`. The values of parameters
+do not go through Hydra's grammar, in which commas, quotes and `${...}` have a meaning. Each is a `Given`,
+a key with its value, and each point is a row of these.
+"""
 
 from __future__ import annotations
 
@@ -113,6 +118,8 @@ class Arguments:
         _expect_once([*words, *rows[0], *change.given_keys()], [*self.overrides, *others])
         of_model, places = self._model_overrides(parameters, change.from_cells())
         rows = [[*row, *more] for row in rows for more in change.rows(places)]
+        # A cell is run again after each edit, with the same name. Its earlier results are then set
+        # aside, where a command would refuse the name.
         is_edited_often = self.settings["name"] is not None and is_in_cells()
         if is_edited_often or self._had_infinity_as_text(parameters):
             words.append("experiment.keep_old=true")

@@ -1,4 +1,18 @@
-"""Turn the argument `parameters` into points, whose values reach the model as they were given."""
+"""Turn the argument `parameters` into points, whose values reach the model as they were given.
+
+Settings are stored as JSON, but a caller may pass any object. So `Parameters.stored` chooses one of three
+forms for all values of a parameter:
+
+    given                    stored                   how a run gets the value
+    [1, 2.5, "a"]            as they are              from the settings
+    [(10, 10), (20, 20)]     "(10, 10)", "(20, 20)"   by `ast.literal_eval`, so a tuple stays a tuple
+    [greedy, cautious]       "greedy", "cautious"     by its label, from a file that `notebook/` writes
+
+In the last two cases, the setting `classes.NAME` names the function that turns the text into the value.
+
+A list, a range or an array of one dimension is swept. A tuple is one value, unlike in Mesa's `batch_run`,
+because it is usually a size or a position.
+"""
 
 from __future__ import annotations
 

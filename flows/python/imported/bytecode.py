@@ -1,4 +1,9 @@
-"""Find the functions behind an object, and what their code does."""
+"""Find the functions behind an object, and describe what each does.
+
+A function in memory has no source, only a code object. Code objects differ as soon as a line has moved,
+so `instructions` reduces one to its operations and their arguments. Jumps count instructions instead of
+bytes, and operations without an effect are dropped, since they depend on how the source was laid out.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ WRAPPED = ("__wrapped__", "py_func", "pyfunc", "func")
 
 
 def instructions(code: CodeType) -> list[object]:
-    """Return what code does, whatever its file and lines."""
+    """Return what a code object does, whatever its file and lines."""
     bytecode: Any = dis.Bytecode(code)
     steps = [
         part for step in bytecode if step.opname not in WITHOUT_EFFECT for part in _parts(step)
@@ -32,6 +37,8 @@ def instructions(code: CodeType) -> list[object]:
         else:
             argument = step.argval
         if step.opname == "STORE_NAME" and argument in ("__firstlineno__", "__doc__"):
+            # Drop the constant that was loaded for it: a line number or a docstring changes
+            # nothing.
             found.pop()
         else:
             found.append((SYNONYMS.get(step.opname, step.opname), argument))
@@ -57,7 +64,7 @@ def _constant(value: object) -> object:
 
 
 def codes_in(code: CodeType) -> Iterator[CodeType]:
-    """Yield the code of all functions and classes that some code defines."""
+    """Yield the code objects of all functions and classes that a code object defines."""
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield constant

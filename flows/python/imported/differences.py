@@ -1,7 +1,15 @@
 """Find where a module in memory is not what an import of its file would give.
 
-Python keeps no copy of what it has imported. Functions and literal values can be compared with the
-file. Any other edit shows only against the .pyc file, or against what an earlier check has seen.
+Python keeps no copy of the source that it has imported. So `difference` has three kinds of evidence:
+
+1. What the file defines once and for all is compared with the module: the instructions of functions,
+   and literal constants and defaults. This gives "RATE is 2 in memory, but 3 in the file".
+2. An edit of a computed value, such as `RATE = load("a.csv")`, shows only against the .pyc file that the
+   import has written.
+3. Without such a file, it shows against what an earlier call has seen of the same import.
+
+A name that is assigned twice, or by a function, is not compared. Nor is a list that the module may
+change. Their values differ from the file after any use of the model, so a correct call would be refused.
 """
 
 from __future__ import annotations
@@ -26,7 +34,7 @@ from quorumlab.flows.python.imported.sources import (
 
 LITERALS = (bool, int, float, str, tuple, list, dict, set)
 _seen: dict[str, tuple[object, list[object]]] = {}
-"""By module: its specification, which each import makes anew, and its code when it was checked."""
+"""By module: its specification, which each import makes anew, and its instructions when it was checked."""
 
 
 def difference(source: Source, variables: set[str]) -> str | None:

@@ -1,4 +1,4 @@
-"""Return the syntax tree of the cell or script from which some code was compiled.
+"""Return the syntax tree of the cell or script from which a code object was compiled.
 
 Python's `linecache` has the text: of a script from its file, and of a cell because IPython and marimo
 put it there for their tracebacks.

@@ -1,6 +1,10 @@
 """Find the statements of `__main__` that have defined or imported an object.
 
 `__main__` is a notebook, a prompt or a script. A script counts as one cell.
+
+Cells run in any order and are edited in between, so the latest `def grow` need not be the source of the
+function that the model calls. The search therefore starts from the object. A function's code object names
+its cell and its first line, which lead to the very statement. A class is found through its methods.
 """
 
 from __future__ import annotations
@@ -40,7 +44,7 @@ class CannotCarry(Exception):
 
 
 class Cells:
-    """The variables of a notebook or script, and the code that it has executed."""
+    """The variables of a notebook or script, and the source that it has executed."""
 
     def __init__(self, variables: dict[str, Any]) -> None:
         self.variables = variables
@@ -93,7 +97,7 @@ class Cells:
         return list(filter(self.has_defined, functions_in(value)))
 
     def function_node(self, code: CodeType) -> FunctionNode:
-        """Return a copy of the definition from which code was compiled.
+        """Return a copy of the definition from which a code object was compiled.
 
         Raises:
             CannotCarry: there is none.
@@ -108,7 +112,8 @@ class Cells:
     def class_node(self, kind: Any) -> ast.ClassDef | ast.Call:
         """Return a copy of a class's definition, or of a call such as `namedtuple("Place", "x y")`.
 
-        A class knows no source, but its methods do. Without any, the latest of its name is taken.
+        A class knows no source, but its methods do. For a class without methods, the latest definition
+        of its name is taken.
 
         Raises:
             CannotCarry: there is none.
@@ -165,7 +170,7 @@ class Cells:
 
 
 def is_source_of(node: ast.AST, code: CodeType) -> bool:
-    """Return whether a node defines the function of some code. A line may have several lambdas."""
+    """Return whether a node defines the function of a code object. A line may have several lambdas."""
     if isinstance(node, FUNCTIONS):
         first = node.decorator_list[0] if node.decorator_list else node
         return (node.name, first.lineno) == (code.co_name, code.co_firstlineno)

@@ -1,7 +1,23 @@
 """Write functions and classes from cells or a script, with all that they read, as one module.
 
-A definition keeps its source. What it has taken from other variables when its cell ran, such as a
-default or a base class, is replaced by what the object has now.
+Copying the cells would not do. They may have run in any order, and may load data or start experiments.
+So the module gets only what the model reaches, as it is in memory now. After
+
+    LIMIT = 5
+    def serve(queue, limit=LIMIT): return min(len(queue), limit) * PRICE
+    LIMIT, PRICE = 9, 2.5
+
+it has `def serve(queue, limit=5): ...` and `PRICE = 2.5`. For each definition:
+
+1. Its source is kept. What it took from other variables when its cell ran, such as a default or a base
+   class, is replaced by what the object has now.
+2. The variables that the definition itself reads, such as a decorator, are written before it. Those
+   that its body reads wait until `finish`, so that two functions can call each other.
+3. The draft executes it. `_update` then adds what cells have changed since, as in `Agent.speed = 2`.
+4. The copy is compared with the original, and a difference is refused.
+
+A random generator is the one value that is not copied. With its present state, all replicates would
+draw the same numbers. Each run makes a new one from its own seed.
 """
 
 from __future__ import annotations
@@ -64,7 +80,7 @@ class Definitions(Values):
                     _expect_alike(name, value, getattr(self.draft.module, name))
 
     def add(self, statement: str) -> None:
-        """Add a statement. If it calls a function from a cell, that gets its variables first."""
+        """Add a statement. If it calls a function from a cell, the function's variables are added first."""
         self.draft.add(statement, self.bind)
 
     def bind(self, name: str, reader: str = "the model") -> bool:
@@ -272,6 +288,7 @@ class Definitions(Values):
                 self.draft.modules.update(alias.name for alias in node.names)
             if isinstance(node, ast.ImportFrom):
                 self.draft.modules.add(self.cells.origin_of(node))
+            # pandas reads variables from a text, as in `table.query("age > @limit")`.
             if isinstance(node, ast.Call) and getattr(node.func, "attr", "") in ("query", "eval"):
                 self._wanted += [(word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))]
         source = ast.unparse(tree)
@@ -283,7 +300,10 @@ class Definitions(Values):
         self.add(source)
 
     def _quote_annotation(self, node: ast.AST) -> None:
-        """Quote one that names a class which comes later. In a cell, it has meant an earlier version."""
+        """Quote an annotation that names a class which is still being written.
+
+        In a cell that was run twice, the name has meant the earlier class. In the file it is undefined.
+        """
         for field in ("annotation", "returns"):
             annotation = getattr(node, field, None)
             if annotation is not None:
@@ -335,7 +355,7 @@ def _is_data(name: str, kind: type) -> bool:
 
 
 def globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
-    """Yield the global names that code reads, each with whether a definition itself reads it."""
+    """Yield the global names that a code object reads, each with whether the reading is at once."""
     assigned = set()
     for step in dis.get_instructions(code):
         if step.opname == "STORE_NAME":

@@ -1,4 +1,8 @@
-"""The text of a module while it is written. Each statement is executed at once, to check it."""
+"""The text of a module while it is written. Each statement is executed at once, to check it.
+
+A statement that fails is thus refused in the caller's process, with the name of the variable, and not
+later in every run. The executed module also gives the copies that are compared with their originals.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ class Draft:
         """The first statements, which no later import may pass."""
         self.imports: list[str] = []
         self.modules: set[str] = set()
-        """Those that it imports, also inside its functions."""
+        """The modules that the draft imports, also inside its functions."""
         self.first_line = LAZY_ANNOTATIONS if has_lazy_annotations else ""
         self.statements: list[str] = []
         self._taken, self._counts, self._size = set(taken), dict[str, int](), 0
@@ -84,7 +88,7 @@ class Draft:
             raise CannotCarry(f"the values take more than {MAX_BYTES >> 20} MB", FROM_A_FILE)
 
     def compiled(self, text: str) -> CodeType:
-        """Return the code of a statement."""
+        """Return the code object of a statement."""
         with warnings.catch_warnings(action="ignore"):  # its cell has shown them
             return compile(self.first_line + text, __file__, "exec", dont_inherit=True)
 

@@ -36,5 +36,7 @@ def brief_errors() -> Iterator[None]:
     except (QuorumlabError, KeyboardInterrupt) as error:
         if is_in_kernel():
             text = INTERRUPTED if isinstance(error, KeyboardInterrupt | Interrupted) else error
+            # IPython calls this attribute, and shows the lines that it returns in place of a
+            # traceback.
             vars(error)["_render_traceback_"] = [f"{type(error).__name__}: {text}"].copy
         raise

@@ -1,4 +1,16 @@
-"""Find where cells or a script have changed a module in a way that runs miss. They import it anew."""
+"""Find where cells or a script have changed a module in a way that runs miss.
+
+Runs import the user's modules anew. After `import rates` and `rates.TABLE["a"] = 2` in a cell, the model
+gives other numbers by hand than in its runs. The values in memory do not always show this, because a model
+may fill such a table itself. So the executed statements are searched for:
+
+- assignments to an attribute or item of such a module, and calls such as `.update()` on its objects;
+- calls for their effect, such as `rates.load("b.yaml")`, if the function's source changes a global
+  variable or its own object.
+
+A later `reload` of the module undoes the change. The search reads only source, and can be wrong, so its
+findings are warnings.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +43,7 @@ class LostChange(NamedTuple):
 
     statement: ast.AST
     file: str
-    """The user's file that it changes. Empty for a library."""
+    """The user's file that the statement changes. Empty for a library."""
 
     def __str__(self) -> str:
         line = shortened(ast.unparse(self.statement).partition("\n")[0])

@@ -12,6 +12,9 @@ present values of the variables that it reads. From
 
 comes `simulate_from_cells.py`, with `simulate` and `demand = array([20.0, 20.0, 20.0])`. From there on it is
 a model like any other: other values make another version of it.
+
+The file's first line has a checksum of the rest. A file without it, or one that the user has edited, is
+never overwritten.
 """
 
 from __future__ import annotations
@@ -68,7 +71,7 @@ class ModelFile:
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
-        """Write it, and keep other programs from replacing it until the block has stored its version.
+        """Write the file, and keep other programs from replacing it until the block has stored its version.
 
         Several processes may run one script at once, each with its own values.
 
@@ -94,7 +97,7 @@ class ModelFile:
             os.close(folder)
 
     def write(self) -> None:
-        """Write it in place of an earlier one.
+        """Write the file in place of an earlier one.
 
         Raises:
             UserError: the user has made or changed a file of its name, or it cannot be written.

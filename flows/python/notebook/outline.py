@@ -1,4 +1,9 @@
-"""Describe functions and classes, so that a copy can be compared with its original."""
+"""Describe functions and classes, so that a copy can be compared with its original.
+
+`==` cannot do that: two functions are never equal, and the instances of a copied class have another
+type. An *outline* is made of plain values instead: the names of classes, the instructions and defaults
+of functions, and the contents of containers and arrays.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,22 @@
-"""Write the present value of a variable as Python code.
+"""Write the present value of a variable as Python source.
 
-Objects are taken apart as for `pickle`. Unlike a pickle, the text is the same in every process, so
-runs are reused after a restart. It can also be read, and searched for paths and secrets.
+Objects are taken apart as for `pickle`, by `__reduce_ex__`. Unlike a pickle, the text is the same in every
+process, so runs are reused after a restart. It can also be read, and searched for paths and secrets.
+
+`expression` returns the source of a value. What needs more than an expression is first added to the
+draft as statements:
+
+    [1, 2.5]                    a literal
+    np.sqrt                     `from numpy import sqrt as _sqrt`, and then `_sqrt`
+    an instance of `Shop`       a statement that makes it, one that sets its attributes, and then `_shop`
+
+Two things need care:
+
+- If two variables hold the same list, the model may change it through one and read it through the
+  other. Such a *shared* container must be written once, under a name. That shows only when it is reached
+  for the second time, so `model_file.py` then writes the draft again.
+- The text must not depend on chance, or the model would get a new version at each start. So sets of
+  texts are sorted, and caches that libraries fill on reading are left out.
 """
 
 from __future__ import annotations

@@ -1,8 +1,11 @@
 """Choose how the object that is passed as `model` gets to the runs.
 
-- An imported model is imported by the runs too (`flows/python/model_objects.py`).
+- An imported model is imported by the runs too (`../model_objects.py`).
 - A model of `__main__`, from cells or a script, is carried in a file (`model_file.py`).
 - For the sake of earlier releases, some scripts are imported (`imported_script.py`).
+
+Objects among the parameters, such as `[greedy, cautious]`, are carried in a file in either of the first
+two cases. The settings then hold their labels, and the file has a *lookup* from a label to its object.
 """
 
 from __future__ import annotations
@@ -127,7 +130,7 @@ def _of_script(
             )
         return as_before
     if place.experiment in earlier:
-        way.overrides.append("experiment.keep_old=true")  # the same script used to go on with it
+        way.overrides.append("experiment.keep_old=true")  # or the name would be refused as taken
     elif earlier and not any(each.startswith(file.path.name) for each in models.values()):
         way.warnings.append(NOT_REUSED.format(experiment=earlier[0], file=script.script.path.name))
     return way
