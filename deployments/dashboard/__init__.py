@@ -1,1 +1,10 @@
-"""Streamlit dashboard of a workspace: one module per page. It reads the ledger and files, and writes nothing."""
+"""The Streamlit dashboard of a workspace. It reads the ledger and files, and changes no result.
+
+`quorumlab up` and `quorumlab dashboard` start `app.py`, the server. For each visit and each click,
+Streamlit executes `pages.py` from the top, which calls `show()` of the chosen `page_*.py`.
+
+A page therefore keeps no connection. It passes a function of the ledger to `components.query`, as in
+`query(run_table, name)`. That opens the ledger for reading, and caches the answer until the ledger
+changes. If the ledger is unavailable, the visitor sees the last answer with a warning. `queries.py` has
+the functions that several pages share, and `components.live` makes a part of a page refresh itself.
+"""

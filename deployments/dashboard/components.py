@@ -75,7 +75,10 @@ def query(
 def _cached_query(
     folder: Path, version: Hashable, name: str, arguments: Any, _function: Any
 ) -> Any:
-    """Run a query. `version` and `name` only serve as cache keys."""
+    """Run a query. `version` and `name` only serve as cache keys.
+
+    Streamlit leaves `_function` out of the key because of its underscore, so `name` stands for it.
+    """
     del version, name
     with open_ledger(folder) as ledger:
         return _function(ledger, *arguments)
@@ -83,6 +86,7 @@ def _cached_query(
 
 def _version(place: Workspace) -> tuple[int, ...]:
     """Return a cache key: modification times for SQLite, the current time for PostgreSQL."""
+    # A commit first changes only SQLite's write-ahead log.
     files = (place.database, place.database.with_name("ledger.db-wal"))
     found = [file.stat() for file in files if file.is_file()]
     return tuple(stat.st_mtime_ns for stat in found if stat.st_size) or (int(time.time()),)

@@ -1,6 +1,7 @@
 """The network of a run after any step: behaviour, activity and trust of nodes, and what they block.
 
-The ledger does not store node states, so the run is simulated again.
+The ledger does not store node states, so the run is simulated again. Each step that is shown is compared
+with its digests in the ledger, so the page cannot silently show another run.
 """
 
 from __future__ import annotations

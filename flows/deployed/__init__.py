@@ -1,6 +1,22 @@
 """The flows that a form or a schedule starts in Prefect.
 
-Their entry points are public, and leave out this folder: `quorumlab.flows.sweep.sweep` is the flow
+A *deployment* is a flow that is registered with Prefect's server (see `flows/services/register.py`).
+Prefect makes a *form* from the flow's signature and docstring, and may start the flow on a *schedule*.
+Prefect's worker then runs it, in the project's folder. Whoever can open a form is not thereby trusted
+with a shell, so the values of a form are data: they choose no program, and a file only from those that
+the project declares. `flows/config/registered.py` has these rules.
+
+    sweep.py          the forms `quickstart`, `sweep` and `compare`
+    model_form.py     a form for each model in `conf/model`, with the model's own parameters
+    prefect_flow.py   the form `experiment`, which takes a whole configuration
+    study.py          a study on a schedule, which is compared with its earlier nights
+    maintenance.py    the schedules `benchmark`, `canary`, `reconcile` and `clean`
+
+For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`. `model_form.py`
+makes the overrides `model=shop parameters.tills=1,2`. `common.py` composes them, `run_names.py` names
+the experiment, and its stages run as the tasks of that same flow run.
+
+The entry points are public, and leave out this folder: `quorumlab.flows.sweep.sweep` is the flow
 `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.
 """
 

@@ -1,7 +1,11 @@
-"""Shared code for deployed flows, which a form or a schedule starts.
+"""What all deployed flows share: from the overrides of a form to a finished experiment.
 
-Each is one flow run: the stages of its experiment are its own tasks. The worker's environment sets the
-workspace (`QUORUMLAB_WORKSPACE`) and default overrides (`QUORUMLAB_OVERRIDES`).
+A deployed flow is one flow run, and the stages of its experiment are its own tasks. The environment of
+Prefect's worker sets the workspace (`QUORUMLAB_WORKSPACE`) and default overrides (`QUORUMLAB_OVERRIDES`).
+
+`run_from_form` composes the experiment (`compose_for_worker`), names it after the flow run
+(`named_after`), plans it (`prepare_in_flow`) and runs it (`run_prepared`). A flow that must do something
+in between, such as `study`, calls these steps itself.
 """
 
 from __future__ import annotations
@@ -44,7 +48,7 @@ def tell_flow(text: str) -> None:
 
 @contextmanager
 def deployed() -> Iterator[None]:
-    """Do what every deployed flow does around its work: label the flow run, and attend to it.
+    """Do what every deployed flow does around its work: label the flow run, and send heartbeats.
 
     A workspace that does not exist yet has no identity. It is made by the first experiment.
     """
@@ -67,13 +71,14 @@ def run_from_form(overrides: list[str]) -> str:
 
 
 def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
-    """Return an experiment or a search with the worker's workspace and overrides, on Ray by default.
+    """Return a study with the workspace and overrides of Prefect's worker, on Ray by default.
 
     Raises:
         UserError: the configuration cannot be used.
     """
     folder = workspace_folder()
     prepare_environment(folder)
+    # The workspace comes last, so that no form and no study can choose another.
     everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
     config, points = compose_study(everything, multirun=True)
     return config.model_copy(update={"executor": preferring_ray(config.executor)}), points

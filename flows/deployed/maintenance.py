@@ -1,4 +1,8 @@
-"""The flows that run on a schedule: `benchmark`, `canary`, `reconcile` and `clean`."""
+"""The flows that run on a schedule: `benchmark`, `canary`, `reconcile` and `clean`.
+
+Their times are in `prefect.yaml`. The docstring of each flow is shown in its form. Those that need the
+ledger do nothing while another host, such as that of a SLURM job, has the workspace.
+"""
 
 from __future__ import annotations
 

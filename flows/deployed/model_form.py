@@ -1,4 +1,18 @@
-"""A flow whose form has the parameters of a registered model, with their types and defaults."""
+"""Make a flow whose form has the parameters of a registered model, with their types and defaults.
+
+Prefect builds a form from a function's signature and docstring. A user's model is known only at run
+time, so `model_form` gives a generic function both. For `def shop(tills=2, wage=12.5)`, Prefect sees
+
+    def form(*, tills: int | list[int] = 2, wage: float | list[float] = 12.5, replicates=..., ...)
+
+1. `_fields` makes a `FormField` for each parameter, for each value of an intervention, and for a few
+   general settings. A name that Python or Prefect does not allow gets a prefix.
+2. `_parameter_field` chooses the field's type. Most fields take one value, or a list to sweep.
+3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
+
+A free text could be a path, or become source in a template. So the field of a text takes only a plain
+word, or one of the `choices` in the model's file. If a template uses the value, it takes only the choices.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The deployed flow `experiment`. Commands use `flow_run`, since its form takes long to build."""
+"""The deployed flow `experiment`, whose form takes a whole configuration.
+
+Commands do not use this flow, because its form takes long to build. They use `flows/flow_run.py`.
+"""
 
 from __future__ import annotations
 
@@ -92,7 +95,7 @@ def experiment(
 
 
 def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
-    """Return a configuration as a worker may run it, if it comes from a form."""
+    """Return a configuration as Prefect's worker may run it, if it comes from a form."""
     context = FlowRunContext.get()
     if context and context.flow_run and context.flow_run.deployment_id:
         asked, own = config.workspace.expanduser().absolute(), workspace_folder()

@@ -1,7 +1,8 @@
 """Flows that you start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
 
 Prefect makes a form from a flow's signature and docstring, and validates the values again before the flow
-runs. There is no free text: names have a pattern, choices are listed, numbers have bounds.
+runs. The values become Hydra's overrides, so there is no free text: names have a pattern, choices are
+listed, and numbers have bounds.
 """
 
 from __future__ import annotations

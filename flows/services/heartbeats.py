@@ -1,7 +1,11 @@
 """Let Prefect's server mark flow runs of quorumlab as crashed when their process is gone.
 
-That frees their concurrency slots, and `quorumlab reconcile` schedules their work again. Prefect's own
-heartbeats do not serve: all flows on a server send them, at intervals that each process chooses.
+A killed process cannot report its end. Its flow run would stay "Running", and keep its concurrency slot.
+So each flow run sends an event every 30 seconds, and an automation on the server marks it as crashed
+after 90 seconds of silence. That frees the slot, and `quorumlab reconcile` schedules the work again.
+
+Prefect's own heartbeats do not serve: all flows on a server send them, at intervals that each process
+chooses.
 """
 
 from __future__ import annotations
@@ -42,6 +46,7 @@ def heartbeats() -> Iterator[None]:
             ended.wait(HEARTBEAT_SECONDS)
         emit_event(DONE, resource)
 
+    # The copied context has Prefect's settings, with the address of the server.
     thread = threading.Thread(target=copy_context().run, args=(beat,), daemon=True)
     thread.start()
     try:

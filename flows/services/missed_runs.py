@@ -1,7 +1,8 @@
-"""Skip the scheduled flow runs that were due while no worker ran.
+"""Skip the scheduled flow runs that were due while Prefect's worker was not running.
 
-A worker starts late runs of any age. After downtime, every schedule would thus start at once, and a
-benchmark would measure a busy machine.
+That worker starts late runs of any age. After downtime, every schedule would thus start at once, and a
+benchmark would measure a busy machine. A flow cannot decide this itself, because it cannot tell downtime
+from waiting in a queue. So such runs are cancelled when the deployments are registered.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
 def skip_missed_runs(pool: str) -> int:
     """Cancel what schedules have planned for a work pool without workers, and return how many runs.
 
-    Runs that a user has started stay, and so do those that a worker has seen and left waiting.
+    Runs that a user has started stay, and so do those that Prefect's worker has seen and left waiting.
     """
     with get_client(sync_client=True) as client:
         workers = client.read_workers_for_work_pool(pool)

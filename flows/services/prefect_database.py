@@ -50,6 +50,7 @@ def provide_database(database: Path) -> None:
         TemporaryFolder(database.parent, HIDDEN) as folder,
     ):
         copy = shutil.copyfile(template, folder / database.name)
+        # Unlike a rename, a link never replaces a database that another command has just made.
         os.link(copy, database)
 
 

@@ -1,7 +1,20 @@
-"""The Prefect server for a command: the one from `quorumlab up`, or a temporary one.
+"""Choose the Prefect server for a command, and start a temporary one if there is none.
+
+The first of these is used: the server that PREFECT_API_URL names, the one from `quorumlab up`, the one
+of the user's Prefect profile if it answers, or a temporary one.
 
 Prefect would start a temporary server itself, but without a password, and only when the flow begins.
-Starting it earlier overlaps its start-up with imports and data loading.
+Its start takes seconds, so ours starts in stages, while the command does other work:
+
+1. `build_server`, at the start of the command, starts the process. It builds Prefect's application,
+   and writes nothing, because a command that refuses its settings must leave no file.
+2. `begin_server`, once the settings are checked, lets it open the workspace's database and its port.
+3. `use_server` looks at the profile, and drops the temporary server if the profile's answers.
+4. `logged_in` gives Prefect's client the address and the password, and `expect_server` waits until the
+   server answers.
+
+`temporary_server.py` is the other process. It ends when its connection to the command closes, so even a
+killed command leaves no server behind.
 """
 
 from __future__ import annotations
@@ -58,7 +71,7 @@ WITHOUT_UPKEEP = {
         "REPOSSESSOR",
     )
 }
-"""These services poll for workers and deployed runs. Prefect's own temporary server omits them too."""
+"""These services watch Prefect's workers and deployed runs. Its own temporary server omits them too."""
 FOR_ONE_COMMAND = {
     "PREFECT_SERVER_SERVICES_SCHEDULER_ENABLED": "false",
     "PREFECT_SERVER_SERVICES_LATE_RUNS_ENABLED": "false",
@@ -70,7 +83,7 @@ FOR_ONE_COMMAND = {
 def access_settings(port: int, password: str) -> dict[str, str]:
     """Return the settings that keep other users and other websites out of a server.
 
-    Every user of a machine can connect to localhost, and a worker runs what Prefect's database names.
+    Every user of a machine can connect to localhost, and Prefect's worker runs what the database names.
     """
     return {
         "PREFECT_SERVER_API_AUTH_STRING": password,
@@ -95,12 +108,13 @@ class TemporaryServer(ChildProcess):
         self.is_used = self.is_open = self._is_new = self._migrates = False
         chosen = access_settings(port, self.password) | {DATABASE_URL: self.database}
         usual = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
+        # The user's variables may replace the usual settings, but not the password or the database.
         environment = usual | os.environ | FOR_ONE_COMMAND | chosen
         super().__init__(PROGRAM, HOST, str(port), environment=environment)
         atexit.register(self.stop)
 
     def open(self) -> None:
-        """Let it open its database and its port."""
+        """Let the server open its database and its port."""
         if self.is_open:
             return
         self.is_open, file = True, self._file()
@@ -140,7 +154,7 @@ class TemporaryServer(ChildProcess):
         return file if file.is_absolute() else None
 
     def _spare_later_servers(self) -> None:
-        """Keep what Prefect's migrations have found or made."""
+        """Keep what Prefect's migrations have found or made, so that later servers can skip them."""
         file = self._file()
         if self._migrates and file is not None and file.is_file():
             note_migration(file)

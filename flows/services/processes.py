@@ -1,4 +1,10 @@
-"""The processes that serve one workspace, as its `services.json` lists them."""
+"""The processes that serve one workspace, as its `services.json` lists them.
+
+`up` ends while its services go on, so this file is how later commands find and stop them. The file can
+outlive them, as after a reboot, and their process ids may then belong to other programs. So a `Service`
+counts as running only if its process also has the recorded start time. The children of a dead service are
+known by its session and by the variable `MARKER`.
+"""
 
 from __future__ import annotations
 
@@ -163,6 +169,7 @@ def write_secret(path: Path, text: str) -> None:
 def is_free(port: int) -> bool:
     """Return whether no process listens on a port of localhost."""
     with socket.socket() as probe:
+        # As servers do. Otherwise a port would seem taken for a while after its server has stopped.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind((HOST, port))

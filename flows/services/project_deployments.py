@@ -1,4 +1,9 @@
-"""The deployments of the user's project, each checked on its own."""
+"""Find the deployments of the user's project, and check each on its own.
+
+They come from the project's `prefect.yaml`. Each model in `conf/model` that has no entry there gets a
+form too. Prefect would ignore a misspelt key, and notice a wrong parameter only when the flow runs, which
+for a schedule is at night. So `Deployment.check` looks for both while the user is watching.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,10 @@
 
     python -m quorumlab.flows.services.ray_service WORKSPACE DASHBOARD_PORT
 
-The head lives in a child, because Ray ends the process that has started it when it fails.
+All experiments of a workspace share this Ray, and so share the CPUs. The head lives in a child process,
+because Ray ends the process that has started it when it fails. This parent then kills what is left of
+that Ray, and starts another. It writes each change to the workspace as a `SharedRay`, from which commands
+learn the address, or why there is none.
 """
 
 from __future__ import annotations

@@ -1,6 +1,19 @@
 """`quorumlab up`, `down` and `dashboard`: the services of a workspace.
 
-Each service listens on localhost and writes a log to the workspace.
+`up` starts only what is missing, so running it again repairs a service that has died, and registers
+new deployments. Its order is:
+
+1. Prefect's server, Ray, the dashboard and MLflow start side by side, since each takes seconds.
+2. Once Prefect's server answers, `register.py` registers the deployments.
+3. Prefect's worker starts last, after Ray is ready, because it begins overdue flow runs at once.
+4. `up` waits until all answer, and prints their addresses.
+
+If a service does not start, those that this call has started are stopped again. Only Ray may fail:
+experiments then use worker processes.
+
+Each service runs in a session of its own, so that it outlives the terminal, and `down` can find its
+children. It listens on localhost, and writes a log such as `logs/prefect.log` in the workspace. In this
+module, `WORKER` is Prefect's worker, which starts the flows of forms and schedules.
 """
 
 from __future__ import annotations
@@ -92,7 +105,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
     with _alone(workspace), locked_for_this_host(workspace.folder):
         found = read_services(workspace.folder)
         running = {service.name: service for service in found if service.process is not None}
-        if PREFECT not in running:  # the worker is connected to the old server
+        if PREFECT not in running:  # Prefect's worker is connected to the old server
             running.pop(WORKER, None)
         if WORKER in running and not _can_serve_here(running[WORKER], workspace.folder):
             del running[WORKER]
@@ -112,7 +125,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
 
 
 def _can_serve_here(worker: Service, workspace: Path) -> bool:
-    """Return whether a worker is this project's. It gives its Python and its variables to every flow.
+    """Return whether Prefect's worker is this project's. Every flow gets its Python and variables.
 
     Raises:
         UserError: it serves another project that still exists.
@@ -145,6 +158,7 @@ def _start_all(
     def start(name: str) -> None:
         if name not in running:
             running[name] = _start(folder, name, programs[name], addresses[name])
+            # At once, so that `down` finds the service even if `up` is killed.
             write_services(workspace, running.values())
 
     start(PREFECT)

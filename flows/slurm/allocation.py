@@ -1,4 +1,14 @@
-"""Use the nodes of the present job: one with worker processes, several with Ray."""
+"""Turn `executor=slurm` into an executor for the nodes of the present job.
+
+One node gets worker processes. Several nodes get a Ray cluster that lasts as long as the job:
+
+1. One `srun` starts `node.py` on every node. The node of the driver becomes Ray's head.
+2. The head prints `READY` or `FAILED`, which the driver reads from the output of `srun`.
+3. The experiment runs as on any other Ray cluster.
+4. The driver closes the input of `srun`, which stops Ray on every node.
+
+The options of `srun` keep the job alive when a node dies, so that the other nodes can finish the runs.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +71,10 @@ def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorCon
 
 @contextmanager
 def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
-    """Other jobs may share the nodes, so the cluster has its own token, ports and folder."""
+    """Start Ray on the job's nodes, and yield its address.
+
+    Other jobs may share the nodes, so the cluster has its own token, ports and folder.
+    """
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"{socket.gethostname()}:{free.getsockname()[1]}"
     os.environ |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": secrets.token_hex(32)}

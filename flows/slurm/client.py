@@ -140,10 +140,12 @@ def requeue(job: str) -> None:
 
 
 def _call(*command: str, given: str = "") -> subprocess.CompletedProcess[str]:
-    """A job must not pass for a flow or service of this host, and no filter may hide it.
+    """Run a command of SLURM, without the variables that would mislead it or its job.
 
-    Nor may it inherit the allocation of a job in which it is submitted, as from a notebook. It would
-    then have two kinds of memory limits, which `srun` refuses.
+    A job inherits the environment of `sbatch`. It must not pass for a flow or a service of this host. Nor
+    may it inherit the allocation of a job in which it is submitted, as from a notebook: it would then have
+    two kinds of memory limits, which `srun` refuses. The user's filters for `squeue` and `scancel` could
+    hide the job.
     """
     hidden: tuple[str, ...] = ("PREFECT_", MARKER, "SQUEUE_", "SCANCEL_")
     if "SLURM_JOB_ID" in os.environ:

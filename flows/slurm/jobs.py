@@ -1,4 +1,12 @@
-"""The files of a job in `WORKSPACE/jobs`. All hosts can read them while it has the ledger."""
+"""The files of a job in `WORKSPACE/jobs`, through which the login host and the job talk.
+
+The login host cannot write the ledger while a job has it, but all hosts can read these files. Each has a
+single writer, and is replaced whole, so none needs a lock:
+
+    study.json        the settings and points to run; written by the login host before it submits
+    submission.json   SLURM's id of the job and its output files; written by the login host afterwards
+    progress.json     how far the job has come, and its error; written by the job
+"""
 
 from __future__ import annotations
 
@@ -30,7 +38,7 @@ class Submission:
     id: str
     name: str
     output_files: Sequence[str] = ()
-    """Where it writes, if SLURM has told that. SLURM forgets it soon after the job's end."""
+    """Where the job writes, if SLURM has told that. SLURM forgets it soon after the job's end."""
 
 
 @dataclass
@@ -38,7 +46,7 @@ class JobProgress:
     """What a job says about itself."""
 
     name: str = ""
-    """That of its experiment, once that is in the ledger."""
+    """The name of the job's experiment, once that is in the ledger."""
     text: str = ""
     error: str = ""
     has_results: bool = False
@@ -58,7 +66,7 @@ class Job:
 
     @property
     def workspace(self) -> Path:
-        """The workspace that it belongs to."""
+        """The workspace that the job belongs to."""
         return self.folder.parents[1]
 
     @property
@@ -68,12 +76,12 @@ class Job:
 
     @property
     def submission(self) -> Submission:
-        """Its id and its experiment."""
+        """The job's id and the name of its experiment."""
         return Submission(**self._read("submission"))
 
     @property
     def progress(self) -> JobProgress:
-        """What it has last reported."""
+        """What the job has last reported."""
         has_begun = (self.folder / "progress.json").exists()
         return JobProgress(**self._read("progress")) if has_begun else JobProgress()
 
@@ -88,7 +96,7 @@ class Job:
         return shlex.join(["scancel", *client.words_for(self.submission.id)])
 
     def is_active(self) -> bool:
-        """Return whether it waits or runs. If SLURM does not answer, it may."""
+        """Return whether the job waits or runs. If SLURM does not answer, it counts as active."""
         if self.progress.has_results:
             return False
         with suppress(ServiceUnavailable):
@@ -101,7 +109,7 @@ class Job:
         write_whole(self.folder / f"{name}.json", msgspec.json.encode(record))
 
     def store(self, config: ExperimentConfig, points: Sequence[Point]) -> None:
-        """Store what it is to run."""
+        """Store the experiment that the job is to run."""
         write_whole(self.folder / "study.json", json.dumps(as_stored(config, points)))
 
     def study(self) -> tuple[ExperimentConfig, list[Point]]:
@@ -111,7 +119,7 @@ class Job:
         return config, [Point(**point) for point in stored["points"]]
 
     def stored(self) -> dict[str, Any]:
-        """Return the same as plain values."""
+        """Return the stored settings and points as plain values."""
         return self._read("study")
 
     def remove(self) -> None:
@@ -148,7 +156,7 @@ def jobs_of(workspace: Path, name: str | None = None) -> list[Job]:
 
 
 def active_jobs(workspace: Path, name: str | None = None) -> list[Job]:
-    """Return those that wait or run."""
+    """Return the jobs that wait or run."""
     return [job for job in jobs_of(workspace, name) if job.is_active()]
 
 

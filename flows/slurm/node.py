@@ -65,7 +65,7 @@ class Node:
         return not self._stopping.is_set()
 
     def _run_ray(self) -> bool:
-        """Return whether it has started."""
+        """Run Ray until it ends or the job does, and return whether it had started."""
         output, has_started = self._folder / f"{self._name}.log", False
         mark = f"{self._folder} {self._name}"
         with output.open("w") as file:

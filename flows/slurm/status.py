@@ -1,4 +1,7 @@
-"""Say how jobs stand, without the ledger."""
+"""Say how jobs stand, from their files and from SLURM.
+
+A running job has the ledger, and a waiting job's experiment is not in it yet.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ def _short(file: str) -> str:
 
 
 def _has_never_started(job: Job) -> bool:
-    """Return whether it has left no trace, like a job that was cancelled in the queue."""
+    """Return whether a job has left no trace, like one that was cancelled in the queue."""
     files = job.submission.output_files
     return bool(files) and job.progress == JobProgress() and not any(map(os.path.exists, files))
 

@@ -1,4 +1,15 @@
-"""Submit a checked experiment as a job, and wait for it."""
+"""Submit a checked experiment as a job, and wait for it.
+
+The job's script only starts `quorumlab job FOLDER`. The experiment is in that folder (`jobs.py`), and the
+user's options are arguments of `sbatch`, so no text of the user's settings becomes a part of a script.
+
+- Submitting the same experiment again returns the job that is queued already. Another experiment of
+  that name is refused.
+- Only one job can have the workspace. So each depends on the workspace's earlier jobs, and waits in the
+  queue, where it takes no nodes.
+
+A caller that needs the results, such as a deployed flow, waits for the job with `results_of`.
+"""
 
 from __future__ import annotations
 
@@ -98,7 +109,10 @@ def _queued(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job
 
 
 def _meaning(study: dict[str, Any], job: Job) -> dict[str, Any]:
-    """The job's own output makes a new version of the project, but one with the same inputs."""
+    """Return a stored study in a form that is equal for two submissions of the same experiment.
+
+    The job's own output makes a new version of the project, but one with the same inputs.
+    """
     version = version_of(job.workspace, study["config"])
     return study | {"config": study["config"] | {"frozen": version and version.meanings}}
 
@@ -110,7 +124,7 @@ def command_for(config: ExperimentConfig, plan: Plan) -> str:
 
 
 def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
-    """The user's options come last, and so win. They are arguments, and never enter the script."""
+    """Return the options of `sbatch`. The user's options come last, and so win."""
     try:
         given = shlex.split(config.executor.sbatch)
     except ValueError as error:
@@ -121,6 +135,7 @@ def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
         raise ConfigurationError(
             f"one job runs the whole experiment. Leave out {word}", key="executor.sbatch"
         )
+    # The jobs of a workspace share one name, so that `singleton` lets them run one at a time.
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-d", "--dependency", nargs="?")
@@ -171,6 +186,7 @@ def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
     try:
         yield
     finally:
+        # The lock lasts as long as something refers to it. The timer does so for a while longer.
         keeper = threading.Timer(KEEP_SECONDS, lambda: lock)
         keeper.daemon = True
         keeper.start()
