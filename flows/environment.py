@@ -212,11 +212,11 @@ def quiet_prefect_console() -> None:
                 logger.removeHandler(handler)
 
 
-def leave(code: int) -> NoReturn:
+def leave(exit_code: int) -> NoReturn:
     """End this process without a last garbage collection, which takes a second or two."""
     gc.freeze()
     sys.stdout.flush()
     sys.stderr.flush()
     if UNDELIVERABLE.is_set():
-        os._exit(code)
-    sys.exit(code)
+        os._exit(exit_code)
+    sys.exit(exit_code)

@@ -105,11 +105,11 @@ class ChildProcess:
         """Once its socket has closed, return its exit code or signal, and its last line."""
         self.wait(DEATH_SECONDS)
         self.kill()
-        code = self._process.wait()
-        cause = f"process {self.pid} ended with exit code {code}"
-        if code < 0:
-            cause = f"process {self.pid} was killed by {signal.Signals(-code).name}"
-        if code == -signal.SIGKILL:
+        exit_code = self._process.wait()
+        cause = f"process {self.pid} ended with exit code {exit_code}"
+        if exit_code < 0:
+            cause = f"process {self.pid} was killed by {signal.Signals(-exit_code).name}"
+        if exit_code == -signal.SIGKILL:
             cause += " (by a user, or because memory ran out)"
         return f"{cause}: {self.last_line}" if self.last_line else cause
 

@@ -48,7 +48,8 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
     first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
     free = free_bytes(config)
     copies = 1 + _n_checkpoints(config, runs[0].spec)
-    also, room = " with their checkpoints" * (copies > 1), free / copies
+    also = " with their checkpoints" if copies > 1 else ""
+    room = free / copies
     if kept > room and (first.is_chosen or not first.may_end_early):
         advice = "Run fewer replicates or steps, or choose a workspace on a larger disk"
         if least < room:

@@ -99,20 +99,20 @@ def _keep_fork_server() -> None:
 
 def _serve(requests: socket.socket, lifeline: int) -> NoReturn:
     """Be a fork server, and then one of its children. Neither may return to the command's code."""
-    code = 1
+    exit_code = 1
     try:
         os.setsid()  # Ctrl-C is for the command
         _forget_the_command(keep={requests.fileno(), lifeline})
         order, files = serve_forks(requests, lifeline)
         os.close(lifeline)
-        code = contextvars.Context().run(_run_module, order, files)
+        exit_code = contextvars.Context().run(_run_module, order, files)
     except BaseException:  # noqa: BLE001 - as at the end of any program
         traceback.print_exc()
     finally:
         with suppress(OSError, ValueError):
             sys.stdout.flush()
             sys.stderr.flush()
-        os._exit(code)
+        os._exit(exit_code)
 
 
 def _forget_the_command(keep: set[int]) -> None:

@@ -158,7 +158,8 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
     """Write what is known of the execution and the validation."""
     if session.config.output.tables and outcome.effort.batches:
         write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
-        if len(samples := read_resources(session.folder)):
+        samples = read_resources(session.folder)
+        if len(samples):
             write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
     if report is not None:
         write_validation(session.folder, report, outcome.name)

@@ -141,7 +141,10 @@ def _as_point(label: str, overrides: Sequence[str]) -> str:
 
 
 def _flags(config_name: str, *, multirun: bool = False) -> list[str]:
-    return [*["-m"] * multirun, *["--config-name", config_name] * (config_name != "config")]
+    flags = ["-m"] if multirun else []
+    if config_name != "config":
+        flags += ["--config-name", config_name]
+    return flags
 
 
 def _with_baseline(

@@ -68,7 +68,8 @@ def check_overrides(
         raise ConfigurationError(
             f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
-    if LAUNCHER in (overrides := list(overrides)):
+    overrides = list(overrides)
+    if LAUNCHER in overrides:
         raise ConfigurationError(instead_of_submitit(overrides), key=LAUNCHER)
     others: list[str] = []
     field: dict[str, Path] = {}

@@ -40,8 +40,10 @@ def instead_of_submitit(overrides: Sequence[str]) -> str:
             options.append(OPTIONS[name].format(value.strip("'\"")))
         elif word != LAUNCHER:
             dropped.append(name)
-    own = ["executor=slurm", *[f"executor.sbatch={shlex.join(options)}"] * bool(options)]
-    rest = f" It has nothing for {', '.join(dropped)}." * bool(dropped)
+    own = ["executor=slurm"]
+    if options:
+        own.append(f"executor.sbatch={shlex.join(options)}")
+    rest = f" It has nothing for {', '.join(dropped)}." if dropped else ""
     return (
         f"quorumlab submits one job for all runs, so ask for the CPUs and the time of all.{rest} Use:\n"
         f"  {shlex.join(['quorumlab', 'run', '-m', *kept, *own])}"

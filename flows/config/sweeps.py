@@ -100,7 +100,8 @@ def _values(override: Override) -> Iterator[object]:
     sweep = override.value()
     if not isinstance(sweep, RangeSweep):
         return override.sweep_string_iterator()
-    if isinstance(whole := sweep.range(), range):
+    whole = sweep.range()
+    if isinstance(whole, range):
         return iter(whole)
     start, stop, step = (Decimal(f"{each:.15g}") for each in (sweep.start, sweep.stop, sweep.step))
     if not step:

@@ -32,7 +32,8 @@ def known_keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) ->
             found.setdefault(key, value)
             while "." in key:  # a list can be given whole
                 key = key.rpartition(".")[0]
-                if isinstance(whole := part_at(values, key), list):
+                whole = part_at(values, key)
+                if isinstance(whole, list):
                     found.setdefault(key, whole)
     return found
 
@@ -156,14 +157,17 @@ def reading_of(
 
     n = len(cells.frame)
     own = [name for name, key in keys.items() if key in (name, f"parameters.{name}")]
-    parts = [f"{n:,} {row}{'s' * (n != 1)}" + (f" of {listed(own)}" if own else "")]
+    size = f"1 {row}" if n == 1 else f"{n:,} {row}s"
+    parts = [f"{size} of {listed(own)}" if own else size]
     if others := [f"{name} sets {key}" for name, key in keys.items() if name not in own]:
         parts.append(listed(others))
-    parts += [f"named by the column {label}"] * bool(label)
+    if label:
+        parts.append(f"named by the column {label}")
     for name, key in keys.items():
         if not isinstance(known.get(key), str | list) and name in cells.numeric:
             example = percent_in(cells.frame[name], cells.decimal)
-            parts += [f"in {name}, {example}"] * bool(example)
+            if example:
+                parts.append(f"in {name}, {example}")
     if unused := [
         name for name in cells.names if name not in (*keys, label) and cells.frame[name].any()
     ]:

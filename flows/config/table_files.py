@@ -37,10 +37,12 @@ def cells_of_setting(
     except UserError as error:
         section = key.partition(".")[0]
         sheets = [shlex.quote(f'{section}.sheet="{name}"') for name in error.subjects]
+        add_header = "Add a first row with the names of the columns"
+        if section == "calibrate":
+            add_header += ". If it has them, name one with calibrate.time"
         own = {
             TOO_LONG: if_too_long,
-            "no-header": "Add a first row with the names of the columns"
-            + ". If it has them, name one with calibrate.time" * (section == "calibrate"),
+            "no-header": add_header,
             "several-sheets": "Save the sheet with the draws as CSV"
             if section == "uncertainty"
             else f"Choose with one of: {listed(sheets)}",

@@ -196,7 +196,8 @@ def with_reading_of_scenarios(
     config: ExperimentConfig, first: ExperimentConfig
 ) -> ExperimentConfig:
     """Return a configuration that says how its table is read. `first` is that of the first point of a sweep."""
-    if not isinstance(design := config.design, TableDesign):
+    design = config.design
+    if not isinstance(design, TableDesign):
         return config
     filled = design.model_copy(update={"reading": scenarios_of(design, first).reading})
     return config.model_copy(update={"design": filled})

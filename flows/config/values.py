@@ -79,7 +79,8 @@ def read_values(
     values = translate_settings(values)
     study = values.pop("points", None) or {}
     _drop_variables(values, config_name, overrides)
-    if isinstance(section := values.get("experiment"), dict):
+    section = values.get("experiment")
+    if isinstance(section, dict):
         is_titled = any(word.startswith("experiment.title=") for word in overrides)
         if isinstance(title, str) and not is_titled:
             section["title"] = as_name(title.rpartition("/")[2])

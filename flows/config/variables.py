@@ -124,7 +124,8 @@ def _about_threads(settings: Mapping[str, Any]) -> str | None:
             f"runs have {allowed} threads but resources.cpus={cpus}, so they compete for CPUs. "
             f"Set resources.cpus={allowed}"
         )
-    if not allowed and (wanted := min(cpus, in_shell)) > 1:
+    wanted = min(cpus, in_shell)
+    if not allowed and wanted > 1:
         return (
             "runs have one thread whatever the shell says, because sums depend on the number. "
             f"For {wanted} threads, add {ENV_SET}.{THREAD_COUNTS[0]}={wanted}"

@@ -27,18 +27,22 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
     ):
         yield f"{text}. The model's random numbers were not controlled by a seed."
     elif seeds := config.experiment.seeds:
-        shared = ", the same in every scenario (common random numbers)" * (not is_one)
+        shared = "" if is_one else ", the same in every scenario (common random numbers)"
         yield f"{text}. The model was given {_seeds_in_words(seeds)}{shared}."
     else:
-        is_shared = not is_one and len({record.seed for record in records}) == 1
-        shared = ", and replicates with the same number shared their seed (common random numbers)"
-        yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared * is_shared}."
+        shared = ""
+        if not is_one and len({record.seed for record in records}) == 1:
+            shared = (
+                ", and replicates with the same number shared their seed (common random numbers)"
+            )
+        yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared}."
     yield from map(as_limitation, limitations(records))
 
 
 def _seeds_in_words(seeds: Sequence[int]) -> str:
     if len(seeds) <= MAX_NAMED:
-        return f"the seed{'s' * (len(seeds) > 1)} {joined(map(str, seeds))}"
+        noun = "seeds" if len(seeds) > 1 else "seed"
+        return f"the {noun} {joined(map(str, seeds))}"
     if max(seeds) - min(seeds) == len(seeds) - 1:
         return f"the seeds {min(seeds)} to {max(seeds)}"
     return f"the {len(seeds):,} seeds that the experiment's configuration lists"
@@ -57,7 +61,7 @@ def on_uncertain_inputs(so_far: History, config: ExperimentConfig) -> Iterator[s
         source = table.name if table.suffix else f"the posterior of the calibration {table.name}"
         sources.append(f"{names} (from {n_rows:,} rows in {source})")
     n_draws = len({record.draw for record in so_far.records})
-    same = ", the same in every scenario" * (len(so_far.labels) > 1)
+    same = ", the same in every scenario" if len(so_far.labels) > 1 else ""
     yield f"Uncertain inputs were {', and '.join(sources)}. We used {n_draws:,} draws{same}, with {span_of([settings.seeds], 'run')} for each."
     yield from map(as_limitation, map(Doubt.from_json, settings.warnings))
 

@@ -52,10 +52,10 @@ def _of_this_command(session: Session) -> list[Experiment]:
     if not generated.fullmatch(session.name):
         return [e for e in everyone if session.name in (e.name, e.environment.get(FORMER_NAME))]
     key = Provenance.of(stored_model(config.model)).name_key
-    program, code = getattr(config, key), getattr(config, "code", None)
+    program, code_hash = getattr(config, key), getattr(config, "code", None)
     alike = [e for e in everyone if generated.fullmatch(e.name) and e.config.get(key) == program]
     same = [e for e in alike if e.name == session.name or command_of(e) == config.output.command]
-    return same or [each for each in alike[:1] if each.config.get("code") != code]
+    return same or [each for each in alike[:1] if each.config.get("code") != code_hash]
 
 
 def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Experiment]) -> None:
@@ -86,5 +86,5 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
     if changes.regression.partners:
         found, command = changes.findings, ("compare", session.name, "--against", old)
         session.log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
-        steps = [NextStep("each point:", command)] * bool(found.tables)
+        steps = [NextStep("each point:", command)] if found.tables else []
         session.listener.changed(replace(found, next_steps=steps), session)

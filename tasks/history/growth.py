@@ -174,7 +174,7 @@ def _other_inputs(
         are_added = provenance.has_only_added_files(
             config.workspace, existing.config, config.model_dump()
         )
-        advice = "; if the model does not use a file, list it in ignore=[...]" * are_added
+        advice = "; if the model does not use a file, list it in ignore=[...]" if are_added else ""
         conflicts.append(f"its runs differ in code or data ({listed(files)}{advice})")
     if existing.environment.get("model_version") != load_model(config.model).version():
         conflicts.append("the code of the model has changed")

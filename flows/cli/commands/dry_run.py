@@ -130,7 +130,8 @@ def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
     if len(trials) < len(plan.labels):
         text += f"; tried {len(trials)} of {len(plan.labels)} points"
     yield Note("one run", text)
-    if longest.seconds > (limit := longest.spec.max_seconds):
+    limit = longest.spec.max_seconds
+    if longest.seconds > limit:
         yield Note(
             "note",
             f"that is more than limits.max_seconds={limit:g}. Raise the limit",
@@ -159,10 +160,12 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
 def _shortages(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
     """Warn if this machine lacks the memory for the results, or the disk space."""
     advice = "Run fewer replicates or points"
-    if totals.results_mb > (memory_mb := usable_memory_mb()):
+    memory_mb = usable_memory_mb()
+    if totals.results_mb > memory_mb:
         text = f"this machine has only {_rounded(memory_mb)} MB of memory. {advice}"
         yield Note("note", text, is_warning=True)
-    if totals.cost.disk_mb > (free_mb := free_bytes(config) / 1e6):
+    free_mb = free_bytes(config) / 1e6
+    if totals.cost.disk_mb > free_mb:
         text = (
             f"the disk has only {_rounded(free_mb)} MB free. {advice}, or choose another workspace"
         )
@@ -190,4 +193,5 @@ def _rounded(value: float) -> str:
     >>> _rounded(1234.5), _rounded(0.456)
     ('1,200', '0.46')
     """
-    return f"{float(f'{value:.2g}'):,.12g}"
+    rounded = float(f"{value:.2g}")
+    return f"{rounded:,.12g}"

@@ -80,16 +80,16 @@ def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspac
     yield f"{date_of(experiment)}; {model_in_words(source, experiment.environment)}"
     states = Counter(row.state for row in rows)
     counts = ", ".join(f"{count:,} {state}" for state, count in sorted(states.items()))
-    yield f"{n:,} point{'s' * (n > 1)}, {len(rows):,} runs: {counts}"
+    points = "points" if n > 1 else "point"
+    yield f"{n:,} {points}, {len(rows):,} runs: {counts}"
     yield from str(experiment.config.get("output", {}).get("command", "")).splitlines()
     file = workspace.experiment(experiment.name) / "summary.json"
     if experiment.state == State.FINISHED and file.is_file():
         with suppress(ValueError):  # `resume` writes it again
             with reading_json(file, "runs") as summary:
                 heading, *statements = summary.get("answer") or [""]
-            yield from ["", heading, *(f"• {text}" for text in statements[:MAX_STATEMENTS])] * bool(
-                heading
-            )
+            if heading:
+                yield from ["", heading, *(f"• {text}" for text in statements[:MAX_STATEMENTS])]
             yield from (f"warning: {text}" for text in summary.get("warnings", ()))
 
 
@@ -107,12 +107,13 @@ def _as_executed(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
 def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activity) -> Iterator[str]:
     """Yield what waits, the time left, and a line for each busy worker."""
     age = time.time() - activity.time
-    yield from ("", f"{in_units(age)} ago: " * (age > STALE_SECONDS) + str(activity))
+    yield ""
+    yield f"{in_units(age)} ago: {activity}" if age > STALE_SECONDS else str(activity)
     firsts = {each.run_keys[0] for each in activity.executing}
     by_key = {row.run_key: row for row in rows if row.run_key in firsts}
     for each in activity.executing:
         if (row := by_key.get(each.run_keys[0])) is not None:
-            others = f" and {len(each.run_keys) - 1} more" * (len(each.run_keys) > 1)
+            others = f" and {len(each.run_keys) - 1} more" if len(each.run_keys) > 1 else ""
             yield f"{row.run_key[:12]}{others} ({label_of(experiment, row)}) {each}"
 
 
@@ -289,7 +290,8 @@ def _validate_again(
             )
         except (ConfigurationError, ValidationFailed, WorkspaceError) as error:
             problems.append(f"{name}: your expectations cannot be checked: {error}")
-    console.print(f"{name}{', without your expectations' * bool(problems)}: {report.in_words()}")
+    subject = f"{name}, without your expectations" if problems else name
+    console.print(f"{subject}: {report.in_words()}")
     for reason, n in Counter(r.reason for r in report.rules if r.status == NOT_CHECKED).items():
         console.print(for_terminal(f"  {n} not checked: {reason}"))
     for text in report.warnings_in_words():

@@ -100,7 +100,7 @@ def _regions(
     regions = cdist(places[order], places[leaders]).argmin(axis=1)
     for number, leader in enumerate(leaders):
         own = order[(regions == number) & (runs.choices[order] == runs.choices[leader])]
-        rivals = SHARE_OF_RIVALS * (len(leaders) > 1)
+        rivals = SHARE_OF_RIVALS if len(leaders) > 1 else 0.0
         if d and len(own) > 2 * (d + 1):
             share = rivals / (len(leaders) - 1) if number else 1 - rivals
             yield own[: gauss_newton.runs_needed(d)], share

@@ -78,9 +78,8 @@ def spread_gaps(simulated: Array, observed: Array, series: Sequence[Indices]) ->
     columns = [np.empty((len(simulated), 0))]
     for places in series:
         for order in range(3 if len(places) >= FEWEST_FOR_SPREAD else 0):
-            if (seen := np.diff(observed[places], order).std()) > 1e-9 * abs(
-                observed[places]
-            ).max():
+            seen = np.diff(observed[places], order).std()
+            if seen > 1e-9 * abs(observed[places]).max():
                 own = np.diff(simulated[:, places], order).std(axis=1, keepdims=True)
                 columns.append(np.log((own / seen + 0.1) / 1.1))
     return np.hstack(columns)

@@ -100,7 +100,9 @@ def counted_on(
     Raises:
         ConfigurationError: a year has no such week.
     """
-    if len(wrong := numbers[(numbers < 1) | (numbers > LAST[unit] + (unit == "week"))]):
+    last = LAST[unit] + 1 if unit == "week" else LAST[unit]
+    wrong = numbers[(numbers < 1) | (numbers > last)]
+    if len(wrong):
         raise ConfigurationError(
             f"there is no {unit} {wrong.iloc[0]:g} in a year. If each row is the next step, set "
             "calibrate.time=none. Otherwise write dates"

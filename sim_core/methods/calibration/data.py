@@ -64,9 +64,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     cells = with_a_row_per_time(chosen)
     if cells is not chosen:
         whole = cells
-        if not settings.columns and not _long_columns(
-            cells
-        ):  # its other numbers are codes or means
+        # The table's other numbers are identifiers or means, and no observations.
+        if not settings.columns and not _long_columns(cells):
             settings = settings.model_copy(update={"columns": {VALUE: VALUE}})
     clock, long = clock_of(cells, settings, whole, choice.whole), _long_columns(cells)
     taken = [*(clock.columns if clock else ()), *choice.given, *long]
@@ -81,7 +80,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     expect_known("metric of the data", asked, names, "calibrate.series")
     times = None
     if clock is not None or (not long and len(cells.frame) > 1):
-        if clock is None and (grouped := [*choice.added, *choice.repeated]):
+        grouped = [*choice.added, *choice.repeated]
+        if clock is None and grouped:
             raise ConfigurationError(
                 f"it has no column with times, so the rows of each {grouped[0]} cannot be matched. "
                 "Name that column with calibrate.time, or choose one value in calibrate.rows"
@@ -104,7 +104,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
         account.notes += notes
         account.doubts += lost_times(found, series)
         data += [each for each in series if each.step is None]
-        if times and (series := [each for each in series if each.step is not None]):
+        series = [each for each in series if each.step is not None]
+        if times and series:
             series, notes, doubts = in_periods(series, times, settings)
             data += series
             account.notes += notes
@@ -167,16 +168,17 @@ def _observed(
         )
     notes, data = list(account.notes), sorted(data, key=lambda each: each.step or 0)
     if unused:
-        more = f" and {len(unused) - MAX_LEFT_OUT} more" * (len(unused) > MAX_LEFT_OUT)
+        more = f" and {len(unused) - MAX_LEFT_OUT} more" if len(unused) > MAX_LEFT_OUT else ""
         notes.append(f"columns left out: {listed(unused[:MAX_LEFT_OUT])}{more}")
     if cells.how:
         notes.append(f"read as: {'; '.join(cells.how)}")
     metrics = listed(list(dict.fromkeys(each.metric for each in data)))
     how = times.reading if times else "each is compared with the result of a whole run"
+    values = "values" if len(data) > 1 else "value"
     return Observed(
         observations=tuple(data),
         time=times.name if times else "step",
-        reading=f"{len(data):,} value{'s' * (len(data) > 1)} of {metrics}: {how}",
+        reading=f"{len(data):,} {values} of {metrics}: {how}",
         notes=tuple(dict.fromkeys(notes)),
         doubts=tuple(merged(account.doubts)),
         in_percent=tuple(account.in_percent),
@@ -234,11 +236,13 @@ def _observations(
         account.notes.append(f"in {column}, {example}")
         account.in_percent += _in_percent(names, cells, column, example)
     negative = {value for value in values if value < 0}
-    if len(negative) == 1 and NO_VALUE.fullmatch(code := f"{min(negative):.15g}"):
-        account.notes.append(f"in {column}, {code} is read as no value")
+    marker = f"{min(negative):.15g}" if len(negative) == 1 else None
+    if marker is not None and NO_VALUE.fullmatch(marker):
+        account.notes.append(f"in {column}, {marker} is read as no value")
         values = [math.nan if value < 0 else value for value in values]
     for place, (row, value) in enumerate(zip(cells.frame.index, values, strict=True)):
-        if math.isnan(value) or (name := names[place]) is None:
+        name = names[place]
+        if math.isnan(value) or name is None:
             continue
         more = {kind: own[place] for kind, own in others.items() if not math.isnan(own[place])}
         if not name or math.isinf(value):

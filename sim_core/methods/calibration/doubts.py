@@ -264,7 +264,8 @@ def where_runs_fail(values: Mapping[str, Sequence[Any]], has_failed: Array) -> s
             texts = np.array(list(map(str, column)))
             parts = {f"{short(key)}={text}": texts == text for text in sorted(set(texts))}
         for condition, is_inside in parts.items():
-            if 0 < (size := is_inside.sum()) < n:
+            size = is_inside.sum()
+            if 0 < size < n:
                 inside = has_failed[is_inside].mean()
                 outside = (n_failed - inside * size) / (n - size)
                 gain = (inside - outside) * np.sqrt(size * (n - size))

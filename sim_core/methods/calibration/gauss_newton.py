@@ -27,7 +27,8 @@ def runs_needed(d: int) -> int:
 
 
 def _n_terms(d: int, *, is_curved: bool) -> int:
-    return 1 + d + is_curved * d * (d + 1) // 2
+    n_products = d * (d + 1) // 2 if is_curved else 0
+    return 1 + d + n_products
 
 
 @dataclass(frozen=True)
@@ -56,9 +57,8 @@ def _regression(places: Array, gaps: Array) -> tuple[_Surface, Array, float]:
     left = gaps - terms @ weights
     unexplained = (left**2).sum() / (n - terms.shape[1])
     explained = 1 - unexplained / max(gaps.var(axis=0, ddof=1).sum(), 1e-300)
-    axes = np.linalg.svd(weights[1:], full_matrices=False)[
-        2
-    ].T  # all that the parameters can change
+    # Only these directions of the gaps depend on the parameters.
+    axes = np.linalg.svd(weights[1:], full_matrices=False)[2].T
     weights = weights @ axes
     curvature = np.zeros((d, d, axes.shape[1]))
     curvature[rows, columns] += weights[1 + d :] / 2

@@ -118,7 +118,8 @@ def _fitted(points: Array, weights: Array, n: float, shares: Array) -> Mixture:
     for _ in range(MAX_ITERATIONS):
         mixture = _maximised(points, shares * weights, n)
         shares, densities = mixture.memberships(points)
-        if abs((fit := float(weights @ densities)) - before) < TOLERANCE:
+        fit = float(weights @ densities)
+        if abs(fit - before) < TOLERANCE:
             break
         before = fit
     return mixture

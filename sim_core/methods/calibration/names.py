@@ -44,7 +44,8 @@ def rows_setting(rows: Mapping[str, Sequence[str]]) -> str:
     parts = []
     for column, cells in rows.items():
         words = ", ".join(map(_typed, cells))
-        parts.append(f"{simple(column)}: {words if len(cells) == 1 else f'[{words}]'}")
+        value = words if len(cells) == 1 else f"[{words}]"
+        parts.append(f"{simple(column)}: {value}")
     return shlex.quote(f"calibrate.rows={{{', '.join(parts)}}}")
 
 

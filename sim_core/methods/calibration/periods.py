@@ -34,7 +34,7 @@ def in_periods(
     metric, noises = data[0].metric, settings.noise or {}
     kind, noise = settings.kind_of(metric), noises.get(metric, noises.get(EVERY_METRIC))
     if kind in (None, "level"):
-        note = ["each value is compared with the model's at that one step"] * (times.gap > 1)
+        note = ["each value is compared with the model's at that one step"] if times.gap > 1 else []
         is_count = noise is not None and noise.kind in COUNTS
         is_share = noise is not None and noise.kind == "binomial"
         return (

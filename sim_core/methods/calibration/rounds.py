@@ -46,7 +46,8 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         if number == 1 and (fit.noise is None or not is_checked or has_rises):
             few = Batch(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
             so_far = yield _round(so_far, fit, few, f"trying it in {len(few.draws)} runs")
-            if _has_invalid(records := so_far.records_of(few.replicates)):
+            records = so_far.records_of(few.replicates)
+            if _has_invalid(records):
                 return
             if has_rises or not is_checked:
                 is_checked = _check(config, ledger, fit, records) or is_checked
@@ -55,7 +56,8 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
         title = f"round {number} of {fit.n_rounds}: {len(asked.draws):,} {what}"
         so_far = yield _round(so_far, fit, asked, title)
-        if _has_invalid(records := so_far.records_of(asked.replicates)):
+        records = so_far.records_of(asked.replicates)
+        if _has_invalid(records):
             return
         is_checked = is_checked or _check(config, ledger, fit, records)
         values = simulated_values(ledger, records, data)

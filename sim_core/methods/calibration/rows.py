@@ -58,9 +58,12 @@ def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells,
             continue
         values = [cell for text in asked for cell in _cells_like(text, present, column)]
         frame = frame[frame[column].isin(values)]
-        added += [column] * (len(asked) > 1)
+        if len(asked) > 1:
+            added.append(column)
         kept.append(f"{column} {' or '.join(map(shown, values[:MAX_NAMED]))}")
-    note = [f"{len(frame):,} of {len(cells.frame):,} rows have {' and '.join(kept)}"] * bool(kept)
+    note = (
+        [f"{len(frame):,} of {len(cells.frame):,} rows have {' and '.join(kept)}"] if kept else []
+    )
     choice = Choice(given, tuple(added), tuple(repeated), tuple(whole))
     return replace(cells, frame=frame, notes=(*cells.notes, *note)), choice
 
@@ -126,7 +129,7 @@ def as_one_series(
     if not added:
         why = f" (by {listed(keys[1:])})" if keys[1:] else ""
         note = f"values at the same time count as repeated measurements{why}"
-        return [each for _, each in found], [note] * bool(table.duplicated(step).any())
+        return [each for _, each in found], [note] if table.duplicated(step).any() else []
     if (twice := table.duplicated([*keys, *added])).any():
         row = cells.frame.index[found[int(twice.argmax())][0]]
         raise ConfigurationError(
@@ -138,9 +141,11 @@ def as_one_series(
 def lost_times(found: Found, kept: Sequence[Observation]) -> list[Doubt]:
     """Return a warning if a sum has left out over a tenth of the times."""
     n_all, n_kept = len({each.step for _, each in found}), len({each.step for each in kept})
+    if n_kept >= 0.9 * n_all:
+        return []
     text = f"the sum of {{subjects}} has only {n_kept:,} of {n_all:,} times, because a part has no value at the others"
     advice = "If that means 0, add those rows. Otherwise, list fewer parts in calibrate.rows"
-    return [Doubt("incomplete-sum", text, (kept[0].metric,), advice)] * (n_kept < 0.9 * n_all)
+    return [Doubt("incomplete-sum", text, (kept[0].metric,), advice)]
 
 
 def _explaining(
@@ -183,7 +188,9 @@ def _several_series(
     table: pd.DataFrame, names: Sequence[str], choice: Choice, metric: str
 ) -> ConfigurationError:
     values = table[names[0]].unique().tolist()
-    some = ", ".join(map(shown, values[:MAX_NAMED])) + ", ..." * (len(values) > MAX_NAMED)
+    some = ", ".join(map(shown, values[:MAX_NAMED]))
+    if len(values) > MAX_NAMED:
+        some += ", ..."
     first = table[list(names)].iloc[0]
     ways = {
         "to fit one": {name: [first[name]] for name in names},

@@ -85,7 +85,8 @@ def _tables(fit: Calibration) -> Iterator[ReportTable]:
         )
         for each in fit.predictions[:MAX_ROWS]
     ]
-    few = f"the first {MAX_ROWS}; see calibration.json for all" * (len(rows) < len(fit.predictions))
+    is_cut = len(rows) < len(fit.predictions)
+    few = f"the first {MAX_ROWS}; see calibration.json for all" if is_cut else ""
     heads = ("metric", fit.time, "observed", "predicted median", "95 % band")
     yield ReportTable("Data and predictions", heads, rows, few)
 
@@ -104,7 +105,8 @@ def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:
         spreads = {
             key: prior for key, prior in fit.priors.items() if key not in config.calibrate.factors
         }
-        yield f"The likelihood assumed independent {kinds} noise{f', with a fitted {factors_in_words(spreads)}' * bool(spreads)}."
+        fitted = f", with a fitted {factors_in_words(spreads)}" if spreads else ""
+        yield f"The likelihood assumed independent {kinds} noise{fitted}."
     else:
         yield Cited(
             "We used approximate Bayesian computation with regression adjustment (Beaumont et al. 2002).",

@@ -217,7 +217,7 @@ def _describe_best(found: Optimisation, trial: Trial, name: str) -> str:
 
 
 def _fresh_replicates(n: int) -> str:
-    return f"{n} fresh replicate{'s' * (n != 1)}"
+    return "1 fresh replicate" if n == 1 else f"{n} fresh replicates"
 
 
 def _describe_value(found: Optimisation, trial: Trial, metric: str) -> str:

@@ -76,5 +76,5 @@ def on_sensitivity(found: Sensitivity) -> Sentence:
     ending, source = "with 95 % bootstrap intervals", "Campolongo et al. 2007"
     if found.design.kind == "morris":
         return Cited(f"We report mean absolute elementary effects ({source}), {ending}.", source)
-    corrected = ", corrected for the noise between replicates" * (found.n_replicates > 1)
+    corrected = ", corrected for the noise between replicates" if found.n_replicates > 1 else ""
     return f"We report first-order and total-order Sobol' indices{corrected}, {ending}."
