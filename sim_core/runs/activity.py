@@ -1,4 +1,10 @@
-"""What a running experiment shows to other commands, through files in the workspace."""
+"""What a running experiment shows to `status` and `logs`, through files in `logs/running/`.
+
+The driver replaces one JSON file about once a second, and appends the output of each run to a text
+file. The ledger is not used for this, because a transaction at the start of each run would take
+longer than a quick run. To get a run's stack, `logs` leaves a question file, which the driver
+answers at the next heartbeat.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +42,7 @@ class Executing:
 
     @property
     def is_late(self) -> bool:
-        """Whether it takes so much longer than the others that its end cannot be told."""
+        """Whether the run takes so much longer than the others of its point that its end cannot be told."""
         usual = self.usual_seconds
         return usual is not None and self.seconds > max(LATE_SECONDS, LATE_FACTOR * usual)
 
@@ -55,10 +61,10 @@ class Activity:
 
     time: float
     executing: tuple[Executing, ...]
-    """The longest first."""
+    """What each worker does. The one that has been at it longest comes first."""
     n_waiting: int
     seconds_left: float | None
-    """Without the runs that are late. None if nothing tells yet."""
+    """The estimate leaves out the runs that are late. It is None until some run has shown its pace."""
     has_later_rounds: bool = False
 
     def __str__(self) -> str:

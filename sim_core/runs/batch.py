@@ -1,9 +1,18 @@
-"""Execute several runs in one process, batching replicates and sharing common prefixes.
+"""The worker's side of a batch: simulate its runs, and yield their segments and errors.
 
-Runs that differ only in their intervention are identical until the earlier intervention starts. The
-first run's segments are cached and reused for the others. The rows are the same, but the hash chain
-starts from the run key and is therefore recomputed. A user's model passes these steps on through the
-ledger in place of the cache: see `warm_ups.py`.
+A *job* is a run with the checkpoint from which it resumes, if it has one. The runs of a user's
+model are simulated one after the other. A model with very short steps, such as the built-in one,
+gains from two further things, neither of which changes a result:
+
+- Replicates of one point *advance together*, in one simulation. If that raises an error, each of
+  them is tried again alone from its newest checkpoint, so that only the run with the error fails.
+- Runs that differ only in their intervention have a common *prefix*: the steps before the earlier
+  intervention. With interventions at steps 200 and 400, the second run is simulated first, and its
+  segments up to step 200 are kept (`SharedSteps`). The other run gets copies of them, and resumes
+  from their checkpoint. The copies get new hashes, because each chain starts from its own run key.
+
+A user's model passes its prefix on through the ledger instead: see `warm_ups.py`.
+The driver's side of a batch is `tasks/execution/simulate_batch.py`.
 """
 
 from __future__ import annotations
@@ -111,7 +120,7 @@ def simulate_jobs(
 
 
 def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings, Replicate]]:
-    """Yield the next runs, up to one that resumes or has limits that a quick run could exceed."""
+    """Yield the next runs, until one resumes or has limits that a quick run could exceed."""
     for spec, checkpoint in chain.from_iterable(batches):
         if checkpoint is not None or spec.memory_mb is not None or spec.max_seconds < 1:
             return

@@ -1,4 +1,8 @@
-"""Bring large checkpoints from a worker into the workspace, part by part."""
+"""Bring large checkpoints from a worker into the workspace, part by part. `large_states` explains them.
+
+The worker sends a segment as `in_parts` yields it. In the driver, `Arrivals` appends the parts to
+the temporary file that becomes the checkpoint's file when the segment is committed.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,8 @@ class Arrivals:
                 for piece in pieces:
                     begun.n_bytes += file.write(piece)
                     begun.digest.update(piece)
-                if not part.content:  # now, or the ledger would be reported as slow
+                if not part.content:
+                    # If the commit had to flush all parts, an alert would call the ledger slow.
                     os.fsync(file.fileno())
                 elif sys.platform == "linux":  # the disk writes while further parts arrive
                     os.posix_fadvise(file.fileno(), 0, begin, os.POSIX_FADV_DONTNEED)

@@ -1,8 +1,37 @@
-"""A run's state as bytes that are safe to read back, and as files that are never torn.
+"""The format of checkpoints, and the files that hold them.
 
-A checkpoint is MessagePack with numbers, text and raw arrays, never code. It is compressed with
-Zstandard unless it is very large. The ledger keeps its SHA-256 and refuses a file that differs.
-For the large state of a user's model, see `large_states`.
+A *checkpoint* is all that a run needs to go on after some step: in another process, after a kill,
+or when a later experiment asks for more steps. It is MessagePack, compressed with Zstandard up to 1
+GiB:
+
+    {schema: 5, run_key: "5f14...", step: 50, head: HASH AFTER STEP 49, arrays: {NAME: ARRAY, ...}}
+
+The arrays are the model's state, as raw bytes with a type and a shape. Decoding them executes
+nothing, so the driver can safely read a checkpoint from anywhere. A user's model puts a pickle into
+one array. Only the model's process loads that, and only if the checkpoint has a signature (see
+`signatures`). A state of over 4 MiB of such a model is not in the arrays, but in parts (see
+`large_states`).
+
+The way of a checkpoint:
+
+1. The worker calls `encode` at the end of a segment, and sends the bytes to the driver.
+2. The driver appends the signature, if the model needs one.
+3. `CheckpointFolder.write` writes a temporary file, flushes it to the disk, and renames it. All
+   checkpoints of one transaction share a file, so that they need only one flush.
+4. The ledger commits the segment, with a row that has the file's name, the checkpoint's place in
+   it, and its SHA-256. Only now does the checkpoint count. A kill before this leaves a file without
+   a row, which is removed later (`ledger/retention.py`). The other order could leave a row without
+   a file.
+5. The ledger keeps a run's last two checkpoints, and those at which a result or a warm-up ends
+   (`ledger/checkpoint_rows.py`).
+6. To resume, the driver checks the SHA-256 (`CheckpointFolder.read`), the signature, and then the
+   schema and the run key (`decode`). After any `CheckpointMismatch` it tries the checkpoint before,
+   and at last starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint costs time,
+   and no result.
+
+A file is named after its first run, that run's step, and the epoch of its claim
+(`ledger/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
+the new owner's file.
 """
 
 from __future__ import annotations
@@ -44,7 +73,7 @@ NAME = re.compile(r"\.?(?P<key>[0-9a-f]{24})-\d+-(?P<epoch>\d+)\.ckpt(\.tmp)?")
 COMPRESSED = zstandard.FRAME_HEADER
 """First bytes of a compressed checkpoint."""
 COMPRESSION_LEVEL = 1
-"""Higher ones take longer and save nothing: the rest of a state is noise, whatever the effort."""
+"""Higher levels take longer and save nothing, because what this level leaves of a state is noise."""
 MAX_COMPRESSED = 1 << 30
 """Largest checkpoint that is compressed, in bytes. It limits the memory that a small file can ask for."""
 HEADERS = 1 << 14
@@ -131,7 +160,7 @@ def decode(
 
 
 def next_step(content: bytes) -> int:
-    """Return which step comes next after a checkpoint, -1 after a damaged one."""
+    """Return the step that comes next after a checkpoint, or -1 if the checkpoint is damaged."""
     try:
         return msgspec.msgpack.decode(_expand(content), type=_Content).step
     except UNREADABLE:
@@ -139,7 +168,7 @@ def next_step(content: bytes) -> int:
 
 
 def rebind_to_run(content: bytes, run_key: str, head: bytes) -> bytes:
-    """Return the checkpoint that another run has with the same state, from what `encode` gave."""
+    """Return an unsigned checkpoint as that of another run, which has the same state at this step."""
     found = msgspec.msgpack.decode(_expand(content), type=_Content)
     found.run_key, found.head = run_key, head
     return _encoded(found)
@@ -161,6 +190,8 @@ def _expand(content: bytes) -> bytes:
     """Decompress the content if it is compressed."""
     if not content.startswith(COMPRESSED):
         return content
+    # The library allocates as much memory as the header claims, and a forged header can claim any
+    # size.
     claimed = zstandard.frame_content_size(content)
     if not 0 <= claimed <= MAX_COMPRESSED:
         raise ValueError(f"{claimed} bytes after compression" if claimed >= 0 else "no size")
@@ -172,7 +203,7 @@ def _pack(array: NDArray[Any]) -> PackedArray:
 
 
 def _unpack(part: PackedArray) -> NDArray[Any]:
-    """Return an array, which may be damaged or forged."""
+    """Return a stored array. Its type and size are checked, because it may be damaged or forged."""
     if part.dtype not in ALLOWED_DTYPES:
         raise ValueError(f"array of type {part.dtype!r}")
     n_bytes = math.prod(part.shape) * np.dtype(part.dtype).itemsize
@@ -186,7 +217,7 @@ class Stored:
     """Where a checkpoint is, and its checksum, as the ledger keeps them."""
 
     name: str
-    """Name of its file, which may have others too."""
+    """The name of its file, which may hold the checkpoints of other runs too."""
     first_byte: int
     n_bytes: int
     sha256: str
@@ -203,7 +234,7 @@ class Begun:
 
 @dataclass(frozen=True)
 class CheckpointFolder:
-    """Checkpoints in files: those that are written at the same time are in one, unless large."""
+    """The checkpoint files of a workspace. Checkpoints share a file, but a large one has its own."""
 
     folder: Path
 
@@ -292,7 +323,7 @@ class CheckpointFolder:
         return sorted(path.name for path in self.folder.iterdir()) if self.folder.is_dir() else []
 
     def remove(self, name: str) -> None:
-        """Remove a file whose checkpoints are not needed any more; one that stays is found as garbage."""
+        """Remove a file that no row names. If that fails, `find_garbage` finds the file later."""
         with suppress(OSError):
             self._path(name).unlink()
 

@@ -1,8 +1,8 @@
 """Set values in composed settings, together with the values that are derived from them.
 
 Hydra resolves an interpolation such as `${parameters.out}` once, when it composes. Designs, draws,
-searches and calibrations set values after that, partly in workers and in later commands. So settings
-keep their `interpolations`, and all four go through `with_values`.
+searches and calibrations set values after that, partly in workers and in later commands. So
+settings keep their `interpolations`, and all four go through `with_values`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Values = dict[str, Any]
 INTERPOLATIONS = "interpolations"
 ABSENT = object()
 LETTER = r"""[^\s${}():,'"\\]"""
-"""Of a key, with its dots and brackets."""
+"""A character of a key. Dots and brackets count too."""
 PLAIN = re.compile(rf"(?<!\\)\$\{{\s*(\.*)({LETTER}+)\s*\}}")
 """`${a.b}` or `${..b}`."""
 ANY = re.compile(rf"""\$\{{\s*(?:oc\.[\w.]+\s*:\s*['"]?)?(\.*)({LETTER}*)(?=\s*['"]?\s*[,}}$])""")

@@ -1,7 +1,34 @@
-"""States that are never in memory as a whole. They travel and are stored as compressed parts.
+"""States of users' models that are too large to be passed around in memory.
 
-The file of such a checkpoint has `MAGIC`, each part after its length, a length of zero, and then an
-ordinary checkpoint with the rest of the run.
+An ordinary checkpoint is one `bytes` object, of which the model's process, the worker and the
+driver each hold a copy. With a state of a gigabyte, that would take several times the model's
+memory. So a state of over 4 MiB travels in *parts*: each MiB of it is compressed by itself, and
+only a few are held at a time.
+
+To save such a state:
+
+1. The model's process writes it to a plain temporary file.
+2. The worker takes that file over (`TakenFile`), and compresses it part by part while it sends it.
+3. The driver appends the parts to a temporary file in the workspace (`checkpoint_parts`).
+4. The segment follows, with an ordinary checkpoint for the step, the hash and the small arrays. The
+   driver signs both together, completes the file with it, and commits the segment by itself.
+
+The file then has this layout, in which each length takes four bytes:
+
+    MAGIC | length, part | length, part | ... | 0 | ordinary checkpoint | signature
+
+To resume from it:
+
+1. The driver hashes the whole file and verifies the signature, but keeps no part.
+2. The worker gets a `LargeCheckpoint`: the ordinary bytes, with `parts` that it can iterate over.
+   On the driver's host they are read from the file (`StoredParts`). A node of a cluster gets them
+   through `tasks/execution/ray_relay.py`.
+3. The worker writes the plain file again (`expand`), and the model's process loads it. The parts
+   are hashed once more on this way, because the file could have changed since its signature was
+   verified.
+
+`LargeCheckpoint` is a `bytes` and `LargeState` a `dict`, so code that only passes a checkpoint on
+need not know which kind it has.
 """
 
 from __future__ import annotations
@@ -55,7 +82,7 @@ class LargeCheckpoint(bytes):
 
 
 class TakenFile:
-    """The parts of a plain file. It loses its name, so it ends with this object or this process."""
+    """The parts of a plain file. The file is unlinked while it is open, so not even a kill leaves it."""
 
     def __init__(self, path: Path) -> None:
         self._descriptor = os.open(path, os.O_RDONLY)
@@ -74,13 +101,13 @@ class TakenFile:
 
 @dataclass(frozen=True)
 class StoredParts:
-    """The parts in a checkpoint's file, for any process of the driver's machine."""
+    """The parts in a checkpoint's file, for any process on the driver's host."""
 
     path: Path
     sha256: str
 
     def __iter__(self) -> Iterator[bytes]:
-        """Yield the parts. Use none before the last has come.
+        """Yield the parts. Load none of them before the iteration has ended, when their hash is checked.
 
         Raises:
             CheckpointMismatch: the file is no longer the one whose signature was checked.

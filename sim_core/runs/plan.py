@@ -1,6 +1,30 @@
-"""Expand an experiment's configuration into runs and compute their keys.
+"""Expand an experiment's configuration into runs, and compute their keys.
 
-A run key hashes only the inputs that affect the result.
+A *plan* has a run for each point and replicate. Planning simulates nothing, and gives the same keys
+each time. That is how a repeated command finds its earlier work: it needs no memory of that
+command.
+
+A *run key* is the SHA-256 of this canonical JSON:
+
+    {"config": IDENTITY, "model": VERSION, "replicate": 3, "seed": 42}
+
+The model decides what its `identity` and its `version` are. The identity has the settings that
+affect results. For a user's model, that includes the parameters and a code hash of its files and
+libraries, which `user_models/reuse.py` chooses. A run with uncertain inputs also has its draw
+there.
+
+The key leaves out whatever cannot change a result: the experiment's name, the point's label, the
+executor, the limits and the interval of checkpoints. It also leaves out the number of steps, unless
+the model cannot be extended. The first 100 steps of a run are the same whether 100 or 500 are asked
+for, so both experiments ask for the same run, at different *horizons*.
+
+For example, after a sweep over `rate=0.1,0.2` with 5 replicates, a sweep over `rate=0.2,0.3` with
+10 has 20 runs, of which 5 have known keys. All points get the same seeds, unless
+`design.seed_per_point` is set. Whether a known key really gets the stored result is decided in
+`ledger/choice.py`.
+
+The *experiment's key* hashes all points with their steps, the seed, and the rule for replicates. It
+gives an unnamed experiment its name, and shows whether a name is used again for something else.
 """
 
 from __future__ import annotations
@@ -67,7 +91,7 @@ class Plan:
     runs: PlannedRuns
     points: tuple[Point, ...] = ()
     n_in_all: int | None = None
-    """Set if the runs are only those of one round: the runs of all rounds."""
+    """The number of runs in all rounds. It is set only if the plan has the runs of one round."""
     stage: str | None = None
     """What to call that round."""
     asked_before: frozenset[str] = frozenset()
@@ -75,7 +99,7 @@ class Plan:
 
     @property
     def replicates(self) -> range | None:
-        """Those of its round, if it has only these."""
+        """The replicates of the round, if the plan has only the runs of one round."""
         if self.n_in_all is None:
             return None
         return range(self.runs[0].spec.replicate, self.runs[-1].spec.replicate + 1)
@@ -130,7 +154,7 @@ def plan_runs(
     if config.comparison.baseline is not None:
         baseline = current_label(config.comparison.baseline, labels)
         expect_known("point", [baseline], labels, "comparison.baseline")
-    for point in points:  # one from a form must not choose where files go
+    for point in points:  # a point from a form in Prefect must not choose where files go
         if str(point.settings.get("workspace", config.workspace)) != str(config.workspace):
             raise ConfigurationError(
                 f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
@@ -270,6 +294,8 @@ def _key_text(config: ModelSettings, *, has_draws: bool) -> KeyText:
     """Return the canonical JSON of a point's runs up to their replicate and seed, which come last."""
     version, mark = load_model(config.model).version(), "\0 the draw"
     settings = result_relevant(config) | ({DRAWN: mark} if has_draws else {})
+    # Canonical JSON sorts its keys, so replicate and seed come last. The text before them is the
+    # same for all runs of a point, and is made only once.
     text = canonical_json({"config": settings, "model": version}).removesuffix("}")
     if not has_draws:
         return KeyText(text)

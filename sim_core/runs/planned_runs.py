@@ -1,8 +1,8 @@
 """The runs of a plan, which are made only when somebody asks for them.
 
 The runs of a point differ in nothing but replicate, seed, draw and key, and the replicate gives the
-other three. So a point keeps one `RunSpec` as a pattern, and a `range`. A plan of a million runs then
-takes no more memory, and no more time to make, than one of a hundred.
+other three. So a point keeps one `RunSpec` as a pattern, and a `range`. A plan of a million runs
+then takes no more memory, and no more time to make, than one of a hundred.
 
     plan.runs[0].spec            # makes one run
     for run in plan.runs: ...    # makes one after the other

@@ -1,4 +1,25 @@
-"""The files of runs in a workspace: what each printed and wrote, and its tables."""
+"""The files of runs in a workspace: what each run has printed and written, and its tables.
+
+Each result has a folder in `run_files/`, named after the run key, the attempt and the horizon:
+
+    KEY-100           the first attempt, at 100 steps
+    KEY.2-100         the second attempt
+    KEY-100.failed    what a failed run has left
+    KEY-3.arriving    parts of large files that are still being sent, under epoch 3
+
+Files come from the worker with the run's last segment, and large ones ahead of it in parts, because
+a worker may be on another host. The driver stores them *before* it commits the result. A kill can
+then leave files without a result, which the next try replaces, but never a result without its
+files.
+
+If all files of a run are small and none is to be delivered to the user's folder, they go into one
+database for all runs (`small_files`). The run's folder is then made only when somebody asks for a
+path.
+
+Users get these paths, and may edit a file or save their own beside it. So the file `.stored` lists
+the hash of each file that the run has stored. Only files that still have that hash are ever removed
+or replaced.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +50,14 @@ FAILURE = "failure.txt"
 FAILED = ".failed"
 """End of the name of a folder with the files of a failed run."""
 TABLES = "tables/"
-"""Small ones need no files of their own, which count against the quotas of clusters."""
+"""How the names of tables begin. Small tables are packed, because clusters limit the number of files."""
 KEY_DIGITS = 24
 PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
 ARRIVING = ".arriving"
 """End of the name of a folder with parts of large files."""
 RECORD = ".stored"
-"""Has a line for each file that a run has stored in a folder, from before the file appears."""
+"""The file with a line for each file that a run has stored. The line is written before that file."""
 Sender = tuple[int, int]
 """Attempt and epoch of the claim with which a worker began a run."""
 
@@ -84,7 +105,10 @@ class RunFiles:
     def of_failure(
         self, run_key: str, horizon: int, attempt: int = 1, error: str | None = None
     ) -> Path:
-        """Return the folder of a run's failure. With `error`, that of a further one in another experiment."""
+        """Return the folder of a run's failure.
+
+        With `error`, it is a further folder, for a run that has also failed in another experiment.
+        """
         own = "" if error is None else f".{zlib.crc32(error.encode(errors='replace')):08x}"
         return self.folder / f"{self.of(run_key, horizon, attempt).name}{own}{FAILED}"
 
@@ -130,7 +154,7 @@ class RunFiles:
         return folder.exists() or bool(self.small.names(folder.name))
 
     def keep(self, segment: Segment, attempt: int, sender: Sender) -> Path:
-        """Store the files of a run's last segment in place of any without a result. Return their folder.
+        """Store the files of a run's last segment, and return their folder. They replace an earlier try's.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
@@ -174,7 +198,7 @@ class RunFiles:
     ) -> None:
         """Store the files of a failed run, in place of those of its last failure.
 
-        `of_others` are its errors in other experiments, whose files stay.
+        `of_others` are the run's errors in other experiments. The files of those failures stay.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
@@ -260,6 +284,7 @@ def _for_this_process() -> TemporaryFolder:
 
 def _expect_inside(names: Iterable[str]) -> None:
     for name in names:
+        # The names come from the model, and perhaps from another host.
         if Path(name).is_absolute() or ".." in Path(name).parts:
             raise FileWriteError(place=name, reason="it is outside the run's folder")
 

@@ -136,7 +136,7 @@ class RunRow(Mapping[str, Any]):
 
     @property
     def is_finished(self) -> bool:
-        """Whether it has a result that counts."""
+        """Whether the run has a result that is not quarantined."""
         return self.has_result and self.state != State.QUARANTINED
 
     @property

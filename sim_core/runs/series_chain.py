@@ -1,6 +1,14 @@
-"""The hash chain of a model without entries of its own, from its series.
+"""The hash chain of a model that only reports metrics, as a user's model does. See `hash_chain` first.
 
-Every step is hashed, as for any model. The blocks follow from the values, so few of them are stored.
+A *series* has one metric's value in each step. The digest of a step covers a record (step, name,
+value) for each metric that it has, in the order of the names.
+
+Every step is hashed, as for any model. But a block is far larger than a step's few numbers, and can
+be computed from them. So a run of 250 steps stores only the blocks of steps 0, 100 and 200, and its
+head. If a value of step 130 is damaged, `verify` can then say that steps 101 to 200 do not match.
+
+A function is a run of one step, and may return lists of any length. That step's digest covers them
+all.
 """
 
 from __future__ import annotations

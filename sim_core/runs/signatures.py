@@ -1,6 +1,25 @@
-"""Signatures of checkpoints that are code, such as the pickle of a user's model.
+"""Sign the checkpoints whose loading executes code, such as the pickle of a user's model.
 
-The key is kept outside the workspace, so a workspace from somebody else has no valid checkpoint.
+People copy workspaces from colleagues, and `resume` must not execute whatever a checkpoint there
+holds. The SHA-256 in the ledger does not help, because whoever changes the file can change the
+ledger too. So each user has a secret key *outside* the workspace:
+`~/.local/state/quorumlab/checkpoint.key`, or the file that `QUORUMLAB_CHECKPOINT_KEY_FILE` names.
+It is created on first use.
+
+1. Before it commits a segment, the driver appends 32 bytes to the checkpoint (`signed`):
+
+       HMAC-SHA256(key, "RUN KEY:STEP:" + checkpoint)
+
+   For a large checkpoint, `+` and the SHA-256 of its parts follow the run key.
+2. Before it sends a checkpoint to a worker, the driver checks and removes those bytes (`verified`).
+
+Only the driver signs and verifies, so the nodes of a cluster need no key. The run key and the step
+are signed too, so a genuine checkpoint cannot be passed off as that of another run or step.
+
+For example, if you resume a colleague's workspace, its finished results are reused, because reading
+them executes nothing. Its unfinished runs start over with a warning, unless you have the
+colleague's key. A model whose state is only numbers, such as the built-in one, gets no signatures
+(`state_is_code`).
 """
 
 from __future__ import annotations
@@ -97,5 +116,7 @@ def _create(path: Path) -> None:
     with tempfile.NamedTemporaryFile("w", dir=path.parent, encoding="ascii") as file:
         print(secrets.token_hex(), file=file, flush=True)
         os.fsync(file.fileno())
+        # A link appears with its whole content. Unlike a renaming, it never replaces a key with
+        # which another process has already signed.
         with suppress(FileExistsError):
             path.hardlink_to(file.name)

@@ -1,4 +1,29 @@
-"""Simulate runs, from the start or a checkpoint, as a stream of segments."""
+"""Simulate runs, from the start or from a checkpoint, as a stream of segments.
+
+A *segment* is a stretch of consecutive steps of one run, with everything that is stored of them:
+their values, their hashes, and a checkpoint of the state after the last of them. It is the unit in
+which work is saved. The ledger commits a segment wholly or not at all, so a kill loses only
+uncommitted segments.
+
+This module runs in a worker, and stores nothing. For each run it does the following:
+
+1. It decodes the checkpoint, if there is one, and starts the model with that state. The checkpoint
+   also has the step and the head of the hash chain, so the worker needs nothing else of the earlier
+   steps.
+2. It lets the model advance to the next end (`next_end`): a multiple of `checkpoint_every`, the
+   step of an intervention, or the horizon. A model may stop earlier, as a user's model does when it
+   times its checkpoints by the clock.
+3. It hashes the new steps, encodes the state, and yields the segment. Then it goes on with 2.
+
+For example, with 120 steps, `checkpoint_every=50` and an intervention at step 70, the segments have
+these `first_step` and `next_step`: 0 and 50, 50 and 70, 70 and 100, 100 and 120. A checkpoint "at
+step 70" is the state after 70 steps, so step 70 comes next. Each step is hashed by itself, so the
+final hash does not depend on where the segments end, or on whether the run was interrupted.
+
+A model that cannot save its state gives segments without a checkpoint. A resumed model that finds
+its state unusable begins again, and says so in `Progress.has_started_over`. Its next segment then
+begins at step 0, and the driver gives the run a new attempt in the ledger.
+"""
 
 from __future__ import annotations
 
@@ -99,6 +124,7 @@ class Segment:
     first_step: int
     next_step: int
     head: bytes
+    """The hash of the run's chain after the last step."""
     blocks: tuple[Block, ...]
     """Blocks to store."""
     rows: Mapping[str, Entries]
@@ -110,7 +136,7 @@ class Segment:
     is_last: bool
     resources: Resources = Resources(0.0, 0.0, 0.0)
     shared: bool = False
-    """Whether the segment was reused from another run's prefix."""
+    """Whether the steps were copied from another run, which is the same up to its intervention."""
     details: Mapping[str, Any] = field(default_factory=dict)
     """See `Progress.details`."""
     series: Mapping[str, str] = field(default_factory=dict)
@@ -200,6 +226,7 @@ def simulate_replicates(
         for run in specs:
             fault_point(f"segment.{run.replicate}")
         advanced = deque(simulation.advance(step, after_step))
+        # The model may have stopped before the step that was asked for, to save a checkpoint.
         step = advanced[0].step or step
         seconds, cpu_seconds = clock() - mark, time.process_time() - cpu_mark
         peak_mb, loading = peak_rss_mb(), min(seconds, start_seconds)
@@ -237,6 +264,7 @@ def _segment(
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
     model, series = run.model, {}
     if OwnEntries.of(model).has_series:
+        # A function is a run of one step, and the lists that it returns may have any length.
         is_one_call = run.steps == 1 and progress.state is None
         series = storable_series(progress, None if is_one_call else step - first)
         spans = [Span(first, name, values) for name, values in series.items()]

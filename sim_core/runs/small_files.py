@@ -16,7 +16,7 @@ from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 
 DATABASE = "small.db"
 MAX_BYTES = 2**17
-"""Limit of one run's files together. Beyond it, plain files are as quick."""
+"""The most that one run's files may have together. For more, plain files are as quick."""
 WAIT_SECONDS = 120.0
 TABLE = """CREATE TABLE IF NOT EXISTS file (
     folder TEXT NOT NULL, name TEXT NOT NULL, content BLOB NOT NULL, PRIMARY KEY (folder, name))"""

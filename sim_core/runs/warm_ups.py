@@ -11,12 +11,12 @@ a seed has three runs, whose first 400 steps are the same. These steps are the *
 3. Each follower gets a copy of the leader's series up to there, with hashes of its own, and resumes
    from the leader's checkpoint as an interrupted run would from its own (`branch_off`).
 
-So a follower is a complete run, which can be verified, extended and deleted by itself. The ledger keeps
-the leader's checkpoint, and a policy that is added later starts from it too.
+So a follower is a complete run, which can be verified, extended and deleted by itself. The ledger
+keeps the leader's checkpoint, and a policy that is added later starts from it too.
 
 The built-in model shares steps in the same way, but passes them on within a batch (see `batch.py`),
-because its runs take milliseconds and advance together. A user's runs may take hours. Through the ledger,
-they can follow on any worker, after a kill, and on another day.
+because its runs take milliseconds and advance together. A user's runs may take hours. Through the
+ledger, they can follow on any worker, after a kill, and on another day.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from quorumlab.sim_core.runs.series import Series, encode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 
 MOST_LEADERS = 8
-"""Of one seed. Each makes the later runs wait, which costs more than a few steps that are repeated."""
+"""The most leaders of one seed. Each makes later runs wait, which costs more than repeating a few steps."""
 
 
 class Branch(NamedTuple):
@@ -45,7 +45,7 @@ class Branch(NamedTuple):
     steps: Segment
     """The warm-up as its own first steps. It has no checkpoint, since the leader's is stored already."""
     checkpoint: bytes
-    """To resume from."""
+    """The leader's checkpoint, rewritten for the follower, which resumes from it."""
 
 
 def warm_up_end(spec: RunSpec) -> int | None:

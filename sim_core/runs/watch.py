@@ -1,4 +1,13 @@
-"""Follow a worker's batch from another thread, which goes on when a run hangs."""
+"""Follow a worker's batch from another thread, which goes on when a run hangs.
+
+A segment can take hours, and the driver would hear nothing meanwhile. So a second thread of the
+worker makes a `Heartbeat` each second, with the current run, its step and its new output.
+
+The heartbeat also moves work. If a run has taken `SLOW_SECONDS`, the worker gives up the runs
+behind it in the batch, and the driver hands them to other workers. The worker decides this, and not
+the driver, because only the worker knows which runs have not begun. `Watch.take` and
+`Watch.heartbeat` share a lock, so a run is either begun here or returned, and never both.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +26,7 @@ from quorumlab.sim_core.model_interface.simulation import Progress, Simulation
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 SLOW_SECONDS = 5.0
-"""No run waits for longer behind another one."""
+"""Once a run has taken this long, the runs behind it in its batch are left to other workers."""
 MAX_FRAMES = 20
 NUMBA_COMPILER = "numba.core.compiler"
 
@@ -27,11 +36,11 @@ class Heartbeat:
     """What a worker is busy with."""
 
     run_keys: tuple[str, ...]
-    """Several if they advance together."""
+    """The keys of the current runs. There are several if replicates advance together."""
     seconds: float
     look: Look
     returned: tuple[str, ...] = ()
-    """Runs of the batch that the worker leaves to others."""
+    """The runs of the batch that this worker leaves to other workers."""
     is_overdue: bool = False
     """Whether one step has outlasted the time limit, so that only the worker's end can stop it."""
     is_compiling: bool = False
@@ -74,7 +83,7 @@ class WatchedRuns:
             self._step_began = None
 
     def is_overdue(self) -> bool:
-        """Return whether a run is stuck in a step. Its time limit is checked only between two."""
+        """Return whether a run is stuck in a step. It checks its own time limit only between steps."""
         began, limit = self._step_began, self.specs[0].max_seconds + SLOW_SECONDS
         is_possible = len(self.specs) == 1 and not isinstance(self._simulation, SeparateProcess)
         return is_possible and began is not None and time.monotonic() - began > limit
@@ -102,7 +111,7 @@ class Watch:
         self.current: WatchedRuns | None = None
 
     def take(self, run_key: str) -> bool:
-        """Reserve a run for this worker. Return False if it was left to others."""
+        """Reserve a run for this worker. Return False if it was left to other workers."""
         with self._lock:
             self._movable.pop(run_key, None)
             return run_key not in self._returned

@@ -56,7 +56,7 @@ def _damage(file: StoredFile, sha256: str) -> str:
 
 
 def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
-    """Return the columns of a table's file that another content does not have alike."""
+    """Return the columns of a stored table that differ or are missing in the table of a repeated run."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.text.escaping import for_file
 
 TABLES = "tables"
-"""Their key in a run's details, and their folder among its files and those of an experiment."""
+"""The key of the tables in a run's details, and their folder among the files of a run or an experiment."""
 EMPTY = "empty_tables"
-"""The key of the names of those without columns, which have no file."""
+"""The key under which the details name the tables without columns. These have no file."""
 LAST_COLLECTED = "last_collected"
 """The key of what a model last collected, if its results were read some steps after that."""
 FINAL_AGENTS = "final_agents"
@@ -24,11 +24,11 @@ class Description(NamedTuple):
 
     rows: int
     sha256: str
-    """Of its content, whichever library has written the file."""
+    """The hash of the table's content. It does not depend on which library has written the file."""
     schema: str
     """A short hash of its columns and their types."""
     last_step: float | None
-    """That of its last collection; None for a table without steps."""
+    """The step of the last collection, or None for a table without steps."""
 
 
 def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
