@@ -1,1 +1,36 @@
-"""The append-only ledger: its tables, storage, verification and validation."""
+"""The ledger: the database that keeps the steps of all runs, so that they can be reused and resumed.
+
+It is a SQLite file in the workspace, or a PostgreSQL database. Commands may be killed at any
+moment, and several may work at once. The ledger sees to it that each step is stored once, and that
+a finished result never changes. Only drivers write to it; workers send them segments (see
+`sim_core/runs`).
+
+Its terms, with the tables of `tables`:
+
+- A *run* is a question, which its run key names. An *attempt* is one answer: a row of `run` with
+  its steps.
+- A *result* is what an attempt has at some number of steps, the *horizon*: a row of `summary`.
+- A *link* points from an experiment to an attempt: a row of `experimentrun`. Experiments own no
+  steps. To reuse a run is to link to an attempt that exists.
+- A *claim* is a command's right to add steps to an attempt, and its *epoch* is the number of that
+  claim.
+
+Where each thing is decided, in the order of events:
+
+    open the database            access, engine, sqlite_files, migrations/; retries: transactions
+    one command per experiment   experiment_locks
+    register the planned runs    store, links
+    reuse, resume or start anew  choice, from what attempts has read
+    who may write                claims
+    commit segments              writer, then store; formats: series, rows
+    which checkpoints stay       checkpoint_rows, retention
+    check stored steps           verify (hash chains); validation and expectations (rules)
+    read runs                    experiments, run_queries, run_reader, row_checks
+    extend, rename or repair     extensions, keep_old, restoring
+    delete                       deletion, shorter_tables
+
+For example, experiment `a` has simulated a run for 100 steps, and `b` asks for 200. `b` links to
+the same attempt, claims it, and appends steps 100 to 199. `a` still points to the result at 100
+steps, so nothing that it reports changes. If `b` is deleted, the attempt stays, because `a` links
+to it.
+"""

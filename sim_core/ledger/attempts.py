@@ -1,7 +1,17 @@
 """The attempts at runs. A run key names a question, and an attempt is one answer to it.
 
-An attempt is a row of the table `run` with its steps and results. It is only ever appended to,
-until no experiment points to it any more and it is emptied.
+An attempt is a row of the table `run` with its steps, checkpoints and results. Steps are only
+appended to it, because other experiments may have reported those that it has. So a run whose stored
+steps must be simulated again gets a further attempt: if its checkpoint is unusable, if fewer steps
+or more detail are asked for, or if its result may not be shared. Most runs have one attempt.
+
+For example, attempt 1 has 100 steps, but its checkpoint at step 100 is damaged. To extend the run,
+attempt 2 gets a copy of steps 0 to 49 (`copy_steps`), and goes on from the checkpoint at 50.
+Attempt 1 stays as it is.
+
+An attempt to which no experiment points any more can be emptied (`deletion`). This module reads and
+adds attempts, and `choice` chooses among them. (`limits.attempts` is something else: it limits a
+run's `tries`.)
 """
 
 from __future__ import annotations
@@ -54,7 +64,7 @@ class Result(NamedTuple):
 
 @dataclass(slots=True)
 class Attempt:
-    """An attempt, as an experiment finds it that asks for some number of steps."""
+    """An attempt, as seen by one experiment that asks for a certain horizon."""
 
     id: int
     number: int
@@ -70,7 +80,7 @@ class Attempt:
     linked_point: int | None = None
     result: Result | None = None
     checkpoints: Sequence[tuple[int, Stored]] = ()
-    """Step and place, newest first; none beyond the steps that are asked for."""
+    """Step and place of each checkpoint up to the horizon, newest first. Empty if there is a result."""
     busy_with: tuple[str, int] | None = None
     """Name and horizon of another experiment whose living command is simulating it."""
 

@@ -1,4 +1,20 @@
-"""The rows that say where checkpoints are. A file exists for as long as a row names it."""
+"""Which checkpoints are kept, and the rows that say where they are.
+
+When a run commits a checkpoint, its earlier ones are dropped in the same transaction, except for
+these:
+
+- the one before it, in case the newest is damaged;
+- one at which the result of some experiment ends, so that this experiment can be extended;
+- one at which a warm-up ends, so that other runs can start there (`runs/warm_ups.py`).
+
+For example, a run saves every 50 steps. One experiment has ended it at step 100, and another
+extends it to 300. It then has checkpoints at 100, 250 and 300. `quorumlab clean` also drops the one
+at 250 (`retention`).
+
+A file can hold the checkpoints of many runs, and exists for as long as any row names it. The
+functions here return the files that have lost their last row. The caller removes those after the
+transaction, because a transaction that fails would bring the rows back.
+"""
 
 from __future__ import annotations
 

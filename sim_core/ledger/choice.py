@@ -1,7 +1,35 @@
-"""Choose the attempt that serves an experiment. All functions take the attempts at one run.
+"""Choose which stored attempt a run gets: this is where results are reused, and checkpoints are picked.
 
-In order of preference, the experiment takes a stored result, waits for another command, continues
-from a checkpoint, or starts at step 0.
+All functions take the attempts with one run key, the experiment's own first and then from oldest to
+newest (see `attempts`). The key already says that model, settings and seed are the same. The
+functions change nothing. `links` asks them when an experiment is registered, and `claims` again
+before each batch, because another command may have stored something meanwhile. The first of these
+that applies is taken:
+
+1. **Reuse a result** (`with_result`). The attempt has a result at exactly the horizon that is asked
+   for, keeps the rows that `ledger.detail` asks for, and the model agrees (`can_reuse`): a user's
+   model refuses if the run has used a file that differs in this experiment's version. A result that
+   the experiment does not have yet must also be undamaged and pass `can_share`, for which a user's
+   model checks that its tables are whole and its input files unchanged. A result that it has
+   already is spared those checks, so that a finished experiment stays as it is.
+2. **Wait** (`to_wait_for`), if a living command of another experiment is simulating steps that the
+   run needs.
+3. **Resume** (`to_simulate`) from the latest checkpoint at or before the horizon, in any undamaged
+   attempt that no other command is simulating. An attempt whose result was refused in 1 offers no
+   checkpoint.
+4. **Start at step 0**, in an empty attempt. If there is none, `claims` adds one.
+
+For example, an attempt of a user's model has 100 steps, a result at 100, and checkpoints at 50 and
+100:
+
+    100 steps are asked for   the result is reused, and nothing is simulated
+    200 steps                 the run resumes at 100, and appends to this attempt
+     80 steps                 the run resumes at 50, in a new attempt with a copy of steps 0 to 49
+     30 steps                 the run starts at 0, in a new attempt
+
+The last two need a new attempt because steps are only ever appended (`can_append`). To simulate
+stored steps again in place could change a result that another experiment has reported. Whether a
+checkpoint can really be loaded shows only later, in `tasks/execution/simulate_batch.py`.
 """
 
 from __future__ import annotations
@@ -19,7 +47,7 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 
 
 def with_result(spec: RunSpec, attempts: Sequence[Attempt]) -> Attempt | None:
-    """Return the attempt whose result answers a run. A damaged one gets no new experiments."""
+    """Return the attempt whose result answers a run. No further experiment gets a damaged one."""
     for attempt in attempts:
         if (
             attempt.result is not None
@@ -32,9 +60,12 @@ def with_result(spec: RunSpec, attempts: Sequence[Attempt]) -> Attempt | None:
 
 
 def _can_share(spec: RunSpec, attempt: Attempt, result: Result) -> bool:
+    """Return whether an experiment may get a result that it does not have yet."""
     if attempt.state == State.QUARANTINED:
         return False
-    if (workspace := getattr(spec.config, "workspace", None)) is None:  # it keeps no files there
+    if (
+        workspace := getattr(spec.config, "workspace", None)
+    ) is None:  # the model keeps no files there
         return True
     folder = RunFiles(workspace.expanduser()).of(spec.run_key, spec.steps, attempt.number)
     return Provenance.of(spec.model).can_share(spec.config, result.details, folder)
@@ -50,6 +81,8 @@ def to_wait_for(spec: RunSpec, attempts: Sequence[Attempt]) -> str | None:
     for attempt in attempts:
         if attempt.busy_with is not None and _has_detail(spec, attempt):
             experiment, horizon = attempt.busy_with
+            # An attempt that has passed this run's horizon, and is going further, will store
+            # nothing more that this run can use.
             if attempt.steps < spec.steps or horizon <= spec.steps:
                 return experiment
     return None
@@ -72,7 +105,7 @@ def to_start(attempts: Sequence[Attempt]) -> Attempt | None:
 
 
 def can_append(attempt: Attempt) -> bool:
-    """Return whether an attempt can go on after its last step."""
+    """Return whether an attempt can go on after its last step: it is empty, or has a checkpoint there."""
     return _first_step(attempt) == attempt.steps
 
 
@@ -95,12 +128,17 @@ def _first_step(attempt: Attempt) -> int:
 
 
 def _progress(attempt: Attempt) -> tuple[bool, int, bool]:
-    """An experiment stays with what it has begun, since it may have refused a later checkpoint."""
+    """Return the rank of an attempt: the experiment's running one, then the latest checkpoint.
+
+    The running attempt comes first because the command may have made it after another attempt's later
+    checkpoint could not be loaded. It would otherwise choose that checkpoint again at each try.
+    """
     has_begun = attempt.linked_state is not None and attempt.state == State.RUNNING
     return has_begun, _first_step(attempt), can_append(attempt)
 
 
 def _has_detail(spec: RunSpec, attempt: Attempt) -> bool:
+    """Return whether an attempt keeps all kinds of rows that the run's `ledger.detail` asks for."""
     if spec.detail == attempt.detail:
         return True
     wanted = OwnEntries.of(spec.model).kept(spec.detail)

@@ -1,4 +1,27 @@
-"""Who may write to an attempt: one command at a time, for as long as it lives."""
+"""Who may add steps to an attempt: one command at a time, so that each step is stored once.
+
+Two commands may want the same run, and a command may die, or only seem dead, as when it has lost
+its connection to PostgreSQL. A lock alone cannot settle that: a command that has lost its lock does
+not know it, and would go on writing. So the locks of `experiment_locks` only tell who is alive, and
+a number guards the writes. A *claim* makes a command the owner of an attempt, and raises the
+attempt's *epoch*. Each commit names the epoch of its claim, and `store` refuses it if the attempt
+has another one by then.
+
+1. Before a batch is executed, `Claims.claim` looks at its runs in one transaction. Each takes a
+   stored result, is left to the living command that simulates it, or is claimed (see `choice`).
+2. If the run cannot go on at the end of the claimed attempt, `branch` claims a new attempt instead.
+3. The claim ends with the run's last segment, with `fail`, or with `release_claim`.
+
+A killed command does none of that, and leaves its attempts `running`. Such an attempt is
+*abandoned*, and the next command claims it at once, without waiting for a timeout. For example:
+
+    A claims a run (epoch 1), commits steps 0 to 49, and loses its lock.
+    B finds the attempt abandoned, claims it (epoch 2), and resumes at step 50.
+    A sends steps 50 to 99 with epoch 1. Nothing is written, and A stops with `OwnershipLost`.
+
+Claims also count `tries`: how often the run was claimed alone without getting further. The count is
+in the ledger, so that a run which kills the whole command is not tried for ever.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +60,7 @@ LINKS = EXPERIMENT_RUNS.c
 
 @dataclass(frozen=True)
 class Claim:
-    """An attempt that this command owns. Only if it seems dead can another one take over."""
+    """An attempt that this command owns. Another command can take it only if this command seems dead."""
 
     run: int
     run_key: str
@@ -47,12 +70,12 @@ class Claim:
     detail: str
     """Level of detail of its rows: at least the requested one."""
     checkpoints: tuple[Stored, ...]
-    """Newest first; none beyond the horizon."""
+    """The attempt's checkpoints up to the horizon, newest first."""
     experiment: str
     horizon: int
     attempt: int = 1
     tries: int = 1
-    """Claims of this run alone since it last got further, including this one."""
+    """How often the run was claimed alone since it last got further. This claim counts too."""
     furthest_step: int = 0
     """How far any attempt has come before. To come as far again is no progress."""
     was_abandoned: bool = False
@@ -69,12 +92,12 @@ class Standing:
     """What has become of the runs that an experiment asks for."""
 
     finished: list[RunSpec] = field(default_factory=list)
-    """They have a stored result, which is now the experiment's."""
+    """The runs with a stored result, to which the experiment now points."""
     awaited: list[tuple[RunSpec, str]] = field(default_factory=list)
-    """Another command is simulating them. Each comes with the name of its experiment."""
+    """The runs that another command is simulating, each with the name of that command's experiment."""
     free: list[RunSpec] = field(default_factory=list)
     claims: list[Claim] = field(default_factory=list)
-    """Those of the free runs, if they were claimed."""
+    """The claims of the free runs. `take_results` makes none."""
 
 
 class Claims(Database):
@@ -140,7 +163,7 @@ class Claims(Database):
             attempts = _locked_attempts(connection, claim.experiment, [spec])[spec.run_key]
             own = attempts[0]
             if made and (own.id, own.epoch) == (made[-1].run, made[-1].epoch):
-                return made[-1]  # only the database's answer was lost
+                return made[-1]  # an earlier try has committed, and only its answer was lost
             if (own.id, own.epoch, own.state) != (claim.run, claim.epoch, State.RUNNING):
                 raise OwnershipLost(run=claim.run_key[:12])
             new = to_start(attempts[1:]) or add_attempt(connection, spec, attempts)
@@ -191,7 +214,7 @@ class Claims(Database):
         self._end(claim, State.PLANNED, None)
 
     def _end(self, claim: Claim, state: State, error: str | None) -> None:
-        # Its last segment may have arrived meanwhile.
+        # The state is checked too, because the run's last segment may have been committed meanwhile.
         is_owned = (RUNS.c.epoch == claim.epoch) & (RUNS.c.state == State.RUNNING)
         attempt = update(RUNS).where(RUNS.c.id == claim.run, is_owned)
         is_link = (LINKS.experiment == claim.experiment) & (LINKS.run == claim.run)
@@ -201,7 +224,7 @@ class Claims(Database):
                 ended = {"run_state": state, "run_error": error}
                 connection.execute(update(EXPERIMENT_RUNS).where(is_link).values(ended))
             elif connection.scalar(select(LINKS.run_state).where(is_link)) != state:
-                raise OwnershipLost(run=claim.run_key[:12])  # otherwise this is a repeat
+                raise OwnershipLost(run=claim.run_key[:12])  # else an earlier try has ended it
 
         self.write(write)
 
@@ -243,13 +266,15 @@ def _at_rest(state: State, error: str | None = None) -> dict[str, object]:
 def _locked_attempts(
     connection: Connection, experiment: str, specs: Sequence[RunSpec]
 ) -> dict[str, list[Attempt]]:
-    """Return the attempts at an experiment's runs, and mark those that others are busy with."""
+    """Return the attempts at an experiment's runs, and mark those that other commands are simulating."""
     lock_pointers(connection)
     found = attempts_at(connection, experiment, specs, lock=True)
     if any(attempts[0].linked_state is None for attempts in found.values()):
         raise OwnershipLost("the experiment was deleted, so this command stops")
     running = {a.id: a for attempts in found.values() for a in attempts if a.state == State.RUNNING}
     for run, name, horizon in living_owners(connection, list(running)):
+        # This command has the experiment's turn, so no other living command simulates for the same
+        # experiment.
         if name != experiment:
             running[run].busy_with = name, horizon
     return found
@@ -266,7 +291,7 @@ def _take_results(
         own, *_ = attempts = found[spec.run_key]
         if moves.take_result(spec, attempts):
             standing.finished.append(spec)
-        # A command that waited while it owns the run could be waited for in turn.
+        # A command never waits for a run that it owns, or two commands could wait for each other.
         elif own.linked_state != State.RUNNING and (other := to_wait_for(spec, attempts)):
             standing.awaited.append((spec, other))
         else:

@@ -1,4 +1,16 @@
-"""Delete experiments, and the attempts that no experiment points to."""
+"""Delete experiments, and the attempts that no experiment points to.
+
+Experiments share attempts, so deleting one deletes its links, and only those attempts that are then
+unused. An attempt also has files, which no transaction can bring back. So it goes in two
+transactions:
+
+1. It is marked as quarantined, which keeps any experiment from reusing it (`_withdraw`).
+2. Its rows of steps and results are deleted, and its files are removed.
+
+A kill during the second transaction leaves an attempt that may lack files, but that nobody reuses.
+That transaction keeps the attempt's own row, empty and with a higher epoch, so a command that still
+has a claim on it can write nothing.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Open the ledger database, and watch its queries."""
+"""Open the ledger's database, and watch its queries. An *engine* here is SQLAlchemy's pool of connections.
+
+Opening creates the tables or upgrades those of an earlier release (`migrations`). A read-only
+ledger of an earlier release is upgraded in a temporary copy. A transaction that writes takes
+SQLite's write lock at its start. A transaction that only reads takes no lock, sees one state of the
+database, and has a time limit.
+"""
 
 from __future__ import annotations
 
@@ -238,6 +244,7 @@ def _sqlite_engine(
     @event.listens_for(engine, "connect")
     def configure(connection: Any, record: Any) -> None:
         del record
+        # Python's sqlite3 must not begin transactions by itself, since `begin` below does that.
         connection.isolation_level = None
         if not as_it_is and read_from is None:  # this setting is written into the file
             choose_journal(connection, path.parent, settings.lock_timeout_seconds)

@@ -150,7 +150,9 @@ def gaps(table: str) -> str:
 def uncommitted(kind: EntryKind) -> str:
     """Return the query for entries outside the run's committed steps."""
     table, last, steps = kind.name, "e.step", "steps"
-    if kind is STEP_METRIC:  # those of a run of one step have any length: its block covers them
+    if (
+        kind is STEP_METRIC
+    ):  # the series of a function may have any length: its one block covers them
         table, last, steps = "series", "e.step + e.n_values - 1", "NULLIF(steps, 1)"
     source = f"{{batch}} AS r JOIN {table} AS e ON e.run = r.run"
     return where(

@@ -1,8 +1,21 @@
-"""Locks that show which commands are alive. They are only a hint: epochs guard the writes.
+"""Locks that show which commands are alive. They are only a hint: epochs guard the writes (see `claims`).
 
-Every command that works on an experiment shares one lock. The one that simulates it has a second
-lock to itself, its *turn*. Both are on files next to the ledger (SQLite) or in a transaction
-(PostgreSQL), so the system releases them when the command dies.
+The ledger says `running` for an experiment whether its command works or was killed. A lock tells
+the two apart, because the system releases it however the command ends. It needs no timeout, which
+would take a slow command for dead, or make the next command wait. Each experiment has two locks:
+
+- Every command that works on the experiment shares the first (`present`). If nobody holds it, a
+  `running` experiment is abandoned.
+- The command that simulates the experiment has the second to itself: its *turn*. Two commands of
+  one experiment would otherwise change each other's plan and files.
+
+For example, if you start the same sweep in two terminals, the second command waits for its turn,
+and then finds all runs finished. Different experiments do not wait for turns, and share their runs
+through claims.
+
+With SQLite, the locks are on files in the workspace's folder `drivers`. With PostgreSQL they are
+advisory locks, which all hosts see. `system/folders/host_lock.py` keeps other hosts away from a
+SQLite ledger.
 """
 
 from __future__ import annotations

@@ -201,7 +201,9 @@ class ExperimentTables(Database):
         for run, n_steps in steps.items():
             by_steps[n_steps].append(run)
         with self.reading() as connection:
-            is_filled = connection.execute(_filled_query()).one()  # most tables are the network's
+            is_filled = connection.execute(
+                _filled_query()
+            ).one()  # only the built-in model fills most
             for table in compress(row_tables(), is_filled):
                 for n_steps, runs in by_steps.items():
                     for part in in_parts(runs):
@@ -223,7 +225,7 @@ class ExperimentTables(Database):
             self.write(partial(execute_many, statement=statement, rows=part))
 
     def quarantine(self, name: str, reasons: Mapping[int, str]) -> None:
-        """Quarantine results in one experiment, by attempt with the reason; release its others."""
+        """Quarantine exactly these results in one experiment. `reasons` is by the attempt's id."""
         held = update(EXPERIMENT_RUNS).where(
             LINKS.experiment == name, LINKS.run_state == State.QUARANTINED
         )
@@ -292,7 +294,7 @@ def _filled_query() -> Select[Any]:
 
 def _counting(table: Table, n_steps: int) -> Select[tuple[int, int]]:
     """Return the query for the number of each attempt's entries in its first steps."""
-    if table is SERIES:  # that of a run of one step, such as a function, has any length
+    if table is SERIES:  # the series of a function, which is one step, may have any length
         is_cut = (SERIES.c.step + SERIES.c.n_values > n_steps) & (RUNS.c.steps > 1)
         n_values = case((is_cut, n_steps - SERIES.c.step), else_=SERIES.c.n_values)
         counted = select(SERIES.c.run, func.sum(n_values)).join(RUNS, RUNS.c.id == SERIES.c.run)

@@ -1,4 +1,16 @@
-"""Keep what an experiment was before an extension, until that extension has finished."""
+"""Keep what an experiment was before an extension, until that extension has finished.
+
+To *extend* an experiment is to run it again with more steps, replicates or points. That moves its
+links, and the longer runs may fail. A finished result must not be lost in this way. Attempts never
+lose steps, so it is enough to copy the experiment's row and links to the tables `earlier_*` first
+(`keep_earlier`). Then:
+
+- If the extension finishes, the copy is dropped (`forget_earlier`).
+- If a run that had a result fails, the copy is put back, and the extension gets a name of its own
+  (`set_extension_aside`). For example, `tills` keeps its 100 steps, and `tills-extended` has the
+  failures.
+- If the user asks for the earlier size again, the copy is put back (`go_back`).
+"""
 
 from __future__ import annotations
 
@@ -58,11 +70,11 @@ def forget_earlier(ledger: Ledger, name: str) -> None:
 
 
 def go_back(ledger: Ledger, name: str) -> None:
-    """Make an experiment what it was before its extension, which MLflow may have by now."""
+    """Make an experiment what it was before its extension, and have it published again."""
 
     def write(connection: Connection) -> None:
         lock_pointers(connection)
-        if _row(connection, EARLIER, name) is not None:  # or this is a repeat
+        if _row(connection, EARLIER, name) is not None:  # else an earlier try has done it
             _restore(connection, name)
             _unpublish(connection, name)
 
@@ -95,7 +107,7 @@ def set_extension_aside(ledger: Ledger, workspace: Workspace, name: str) -> str:
 
     def write(connection: Connection) -> None:
         lock_pointers(connection)
-        if _row(connection, EARLIER, name) is not None:  # or this is a repeat
+        if _row(connection, EARLIER, name) is not None:  # else an earlier try has done it
             own = {"state": State.FAILED, "created_at": time.time()}
             copy_rows(connection, PRESENT, PRESENT, name, aside, **own)
             _unpublish(connection, aside, mlflow_run_id=None)

@@ -48,7 +48,7 @@ def _dated_name(ledger: Ledger, workspace: Workspace, experiment: Experiment) ->
     has_folder = workspace.experiment(experiment.name).exists()
 
     def is_free(name: str) -> bool:
-        """Without a folder of its own, the one of that name is from an interrupted attempt."""
+        """If the experiment has no folder, an interrupted call has already given the folder this name."""
         is_in_the_way = has_folder and workspace.experiment(name).exists()
         return not is_in_the_way and not ledger.has_experiment(name)
 
@@ -63,7 +63,7 @@ def _rename(connection: Connection, experiment: Experiment, dated: str) -> None:
     if row is None:  # another process, or an earlier try of this transaction, has renamed it
         return
     environment = row.environment | {FORMER_NAME: row.name}
-    # `reconcile` would resume an abandoned one
+    # If it stayed `running`, `reconcile` would take it for abandoned, and resume it.
     state = State.INTERRUPTED if row.state == State.RUNNING else row.state
     copy_rows(connection, PRESENT, PRESENT, row.name, dated, environment=environment, state=state)
     copy_rows(connection, EARLIER, EARLIER, row.name, dated)

@@ -1,4 +1,14 @@
-"""Point an experiment's runs to attempts. A *link* is a row of the table `experimentrun`."""
+"""Point an experiment's runs to attempts. A *link* is a row of the table `experimentrun`.
+
+An experiment has one link for each of its runs. The link has its own horizon, state, number of
+steps and hash, so it says the same when another experiment extends the attempt. To reuse a result,
+or to go on in another attempt, is to *move* the link. No steps are copied for that. `choice` says
+where a link goes.
+
+For example, a new sweep has 20 runs, of which 5 have a stored result. `link_runs` adds 15 empty
+attempts and 20 links, and moves 5 of the links to the state `finished`. Only the other 15 runs are
+simulated.
+"""
 
 from __future__ import annotations
 

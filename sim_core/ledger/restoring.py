@@ -1,4 +1,9 @@
-"""Mend a damaged attempt with steps that have its stored hashes. Nothing else rewrites an attempt."""
+"""Mend a damaged attempt with steps that have its stored hashes. Nothing else rewrites an attempt.
+
+`replay` simulates the run again. If the new steps give the heads that the ledger has for its
+results, they are the very steps that were damaged. They can then replace the rows in place, without
+changing any result, and the attempt keeps its times and files.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,22 @@
-"""Maintenance of a ledger: its damage and size, and checkpoints that are not needed."""
+"""What can be removed from a ledger's checkpoints, and the upkeep of its database.
+
+A running run drops its old checkpoints by itself (`checkpoint_rows`). Two kinds of leftovers
+remain:
+
+- *Prunable* checkpoints have a row, but no run would resume from them, like the last but one of a
+  finished run. Only `quorumlab clean` drops them. It deletes the rows first, and the files
+  afterwards.
+- *Garbage* is a file without a row. A checkpoint's file is written before its row, so a kill
+  between the two leaves one. Each command removes the garbage of its experiment after it has
+  simulated.
+
+A file without a row may also be one that a living command is about to commit. The epoch in its name
+tells the two apart (see `claims`). For example, a run is being simulated under epoch 3. Without
+rows, its file `KEY-00000050-2.ckpt` is garbage, since epoch 2 can never commit again, but
+`KEY-00000100-3.ckpt` stays.
+
+No steps or results expire. They stay until the user deletes them (`deletion`).
+"""
 
 from __future__ import annotations
 
@@ -99,7 +117,7 @@ def find_garbage(
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
         own = RUNS.alias().c
         runs = runs.where(RUNS.c.run_key.in_(select(own.run_key).where(own.id.in_(mine))))
-    with ledger.reading() as connection:  # after the files were listed
+    with ledger.reading() as connection:  # after the listing, so that it sees their claims
         known = set(connection.execute(select(CHECKPOINTS.c.name).distinct()).scalars())
         keys = {match["key"] for match in names if match[0] not in known}
         if not keys:

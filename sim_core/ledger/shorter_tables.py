@@ -1,4 +1,4 @@
-"""The tables that runs had before they got more steps. Without them, such a result is not reused."""
+"""Delete the tables that runs had before they got more steps. The shorter results are then not reused."""
 
 from __future__ import annotations
 

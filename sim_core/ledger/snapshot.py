@@ -1,4 +1,9 @@
-"""A copy of a SQLite ledger, with which another host can plan experiments while a job has the real one."""
+"""A copy of a SQLite ledger, with which another host can plan experiments while a job has the real one.
+
+Only one host at a time may open the ledger (`system/folders/host_lock.py`). So a SLURM job leaves a
+copy when it begins. If the user submits another experiment meanwhile, the login host reads that
+copy to plan it.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ def offering_snapshot(database: Path, warn: Callable[[str], None]) -> Iterator[N
 
 @contextmanager
 def accepting_snapshot() -> Iterator[None]:
-    """Let a block that only reads do with the copy."""
+    """During the block, which must only read, open the copy if another host has the ledger."""
     token = _IS_ENOUGH.set(True)
     try:
         yield

@@ -1,4 +1,26 @@
-"""The ledger database: registering experiments, and committing the segments of their runs."""
+"""Register experiments, and commit the segments of their runs so that each step is stored once.
+
+A segment can arrive twice, as when a transaction is repeated because the database's answer was
+lost. It can also come from a command that has lost the run. `Ledger.commit_all` makes both
+harmless:
+
+1. It writes the checkpoints into a file, and flushes that to the disk. So no row ever names a
+   missing file.
+2. It begins a transaction, locks the attempts, and judges each segment:
+
+       the attempt has another epoch than the claim   refused with `OwnershipLost` (see `claims`)
+       the segment begins where the attempt ends      written
+       the attempt has these steps already            accepted, and nothing is written
+       anything else would leave a gap                refused with `LedgerFailed`
+
+3. In the same transaction, it writes the steps, the new head, the experiment's link, the
+   checkpoint's row, and the result if the segment has one. A kill leaves all of these or none.
+4. After the transaction, it removes the checkpoint files that have lost their last row.
+
+For example, an attempt has 50 steps. The segment 50-99 is written, the same segment again changes
+nothing, and the segment 150-199 is refused. The driver usually calls this through `writer`, with
+many segments at once.
+"""
 
 from __future__ import annotations
 
@@ -130,7 +152,7 @@ class Ledger(ExperimentTables, Claims):
         """Write a segment in one transaction, see `commit_all`.
 
         Raises:
-            OwnershipLost: another driver has claimed the run; nothing was written.
+            OwnershipLost: another command has claimed the run; nothing was written.
             LedgerFailed: the transaction fails.
             FileWriteError: the checkpoint cannot be written.
         """
@@ -167,7 +189,8 @@ class Ledger(ExperimentTables, Claims):
             written: list[tuple[Claim, Segment]] = []
             for claim, segment in segments:
                 end = ends[claim.run]
-                # The file is named after the first claim. Once that is lost, it counts as garbage.
+                # The checkpoint file is named after the first claim. If that claim is lost, the new owner
+                # may remove the file as garbage, so no segment that relies on it is written.
                 if lost := [c for c in (claim, first) if c and ends[c.run].epoch != c.epoch]:
                     refused.append(OwnershipLost(run=lost[0].run_key[:12]))
                 elif segment.first_step == end.steps and end.state == State.RUNNING:
@@ -217,6 +240,8 @@ class Ledger(ExperimentTables, Claims):
                     begun=begun,
                 )
         except FileWriteError as error:
+            # A new owner removes the temporary files of earlier epochs. That would look like a
+            # failure of the disk.
             epochs = select(RUNS.c.id, RUNS.c.epoch).where(RUNS.c.id.in_({c.run for c in segments}))
             with self.reading() as connection:
                 now = {row.id: row.epoch for row in connection.execute(epochs)}
@@ -255,6 +280,8 @@ def _advance(
         end.cpu_seconds += segment.resources.cpu_seconds
         times = end.wall_seconds, end.cpu_seconds, segment.resources.peak_rss_mb
         progress = str(end.state), step, head
+        # Only a step that no attempt had reached resets `tries`. A run that starts over, and always
+        # dies at the same step, would otherwise never be given up.
         attempts[claim.run] = (*progress, *times, step > claim.furthest_step, claim.run)
         links[claim.run] = (*progress, claim.experiment, claim.run, claim.horizon)
         if segment.metrics or segment.is_last:

@@ -1,7 +1,7 @@
-"""The ledger's tables.
+"""The ledger's tables. The package's docstring explains how they belong together.
 
-The columns of an entry's table are `run` and the fields of its record, in this order; arrays are stored as
-the record's own bytes (little-endian), so that digests can be recomputed from rows.
+The columns of an entry's table are `run` and the fields of its record, in this order; arrays are
+stored as the record's own bytes (little-endian), so that digests can be recomputed from rows.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Transactions of the ledger: retries and error messages."""
+"""Transactions of the ledger: which failures are tried again, and how the others are explained.
+
+`Database.write` takes a function and not a block, so that it can call the function again if the
+database is busy or away. A connection can break after the database has committed, and before its
+answer arrives. So every such function must be harmless if it runs a second time after it has
+succeeded.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,12 @@
 """Find the rules of the ledger that finished runs break.
 
-`quorumlab.tasks.validation` states the same rules as suites of Great Expectations.
+The rules are SQL queries that select violations (`expectations`), the hash chain (`verify`), and
+any checks that the model adds. `quorumlab.tasks.validation` states the same rules as suites of
+Great Expectations.
+
+A run that has passed gets a *fingerprint*: a hash of its row and of the source code of the rules. A
+later command skips the queries for a run with the same fingerprint. It still verifies the hash
+chain, because only that shows a change in the rows of steps.
 """
 
 from __future__ import annotations
@@ -116,7 +122,7 @@ def _fingerprint(run: Run) -> str:
 
 @cache
 def hash_of_rules(model: Model) -> str:
-    """Return a hash of the ledger and model code that validation depends on."""
+    """Return a code hash of the ledger's and the model's modules, on which the rules depend."""
     folders = Path(__file__).parent, Path(inspect.getfile(type(model))).parent
     code = [path.read_text("utf-8") for folder in folders for path in sorted(folder.glob("*.py"))]
     return content_hash([code, model.version()])

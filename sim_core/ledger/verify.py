@@ -1,4 +1,21 @@
-"""Recompute the hash chains of runs from the database and the documented encoding alone."""
+"""Check that stored runs are as they were committed, by computing their hash chains again.
+
+This needs the database alone, and simulates nothing. `runs/hash_chain.py` explains the chain. For
+each run:
+
+1. The stored settings, seed, replicate and version of the model must give the run key.
+2. The rows of each step must give the stored digests, and these the stored blocks.
+3. The chain must pass through the head of each result and link, and end at the attempt's head.
+4. No rows may be left over.
+
+The first mismatch is the run's `Break`. For example, if a value of step 130 was edited in a user's
+run, it says "step_metric entries of steps 101 to 200 do not match block 200", since every 100th
+block is stored.
+
+A query for each run would be slow with many short runs. So each table is read once for a whole
+batch of runs, in the order of run and step, and `_Steps` hands the rows out as the chains need
+them.
+"""
 
 from __future__ import annotations
 

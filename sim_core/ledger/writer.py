@@ -1,4 +1,23 @@
-"""Group commit: one thread writes all waiting segments in one transaction."""
+"""Group commit: one thread of the driver writes all waiting segments in one transaction.
+
+A transaction and its checkpoint file each wait for the disk, which takes longer than the steps of a
+short segment. So the threads of the batches do not commit. They `submit` their segments to a queue,
+and go on:
+
+1. The writer collects segments for up to `FLUSH_SECONDS`, unless the queue is full or a batch calls
+   `flush`.
+2. It stores the small files of the finished runs, and then calls `Ledger.commit_all`, which decides
+   what is written. The order of the queue is kept, so the segments of a run arrive in order.
+3. It completes the future of each segment, with an error if the segment was refused.
+
+For example, 300 quick runs that end within half a second share one transaction and one checkpoint
+file. If a run has several segments in the queue, only the last one's checkpoint is written.
+
+The queue is limited in segments and in bytes. When it is full, `submit` waits, so the batch stops
+reading from its worker, and the worker waits too. A slow database thus slows the runs, and does not
+fill the memory. A kill loses what is in the queue, and those steps are simulated again from the
+last committed checkpoint.
+"""
 
 from __future__ import annotations
 
