@@ -1,1 +1,15 @@
-"""The folders that quorumlab works in: workspace, project and caches."""
+"""The folders that quorumlab works in, and how it writes there safely.
+
+The *project* is the user's folder with the model (`project`). The *workspace* has everything that
+quorumlab keeps: the ledger, checkpoints, and a folder of results for each experiment (`workspace`).
+
+    write a file so that a kill leaves no part of it    workspace.write_whole
+    never overwrite a result that the user has edited   result_folder
+    temporary folders, and who removes them             temporary
+    one host at a time in a SQLite workspace            host_lock
+    tell a workspace from its copies                    workspace_identity
+    caches, also for a user without a home              user_folders, database_templates
+
+For example, `write_whole(folder / "runs.csv", text)` writes a hidden file beside the target, and
+renames it.
+"""

@@ -1,8 +1,23 @@
 """Let one host at a time open the SQLite files of a workspace.
 
-SQLite's write-ahead log needs memory that all its users share. So each process leaves a mark with its
-host's name, and then looks for those of other hosts. A mark counts while it is locked. Some network
-file systems keep locks to each host, so it also counts while it is touched regularly.
+On a cluster, the login host and the nodes see the same workspace. SQLite relies on file locks, and
+some network file systems keep those to each host. Two hosts could then write at once, and damage
+the ledger. For the same reason, one lock file would not keep them apart. Processes of one host may
+share the workspace.
+
+So each process leaves a *mark*: an empty file such as `.in-use-3fa9c1d2-8b01c7e4-node17`, whose
+name has the boot id of the kernel, a random part, and the host's name.
+
+1. The process looks for a mark of another host. If there is none, it creates and locks its own.
+2. It looks again, because another host may have done the same at that moment. If so, it removes its
+   mark, and tries again after a random pause. After `WAIT_SECONDS` it raises `WorkspaceInUse`,
+   unless it is within `waiting_for_other_hosts`.
+3. While it has the mark, a thread touches the file every 5 seconds.
+
+A mark counts while it is locked, or was touched within the last minute. The second covers file
+systems on which we cannot see the lock. For example, the login host cannot open the ledger while a
+job on `node17` has it. If that node dies, the workspace is free a minute later. A connection to a
+PostgreSQL ledger leaves no mark.
 """
 
 from __future__ import annotations
@@ -28,7 +43,7 @@ from quorumlab.sim_core.system.machine.operating_system import boot_id
 MARK = re.compile(r"\.in-use-(?P<machine>\w+)-\w+-(?P<host>.+)")
 TOUCH_SECONDS, EXPIRY_SECONDS = 5.0, 60.0
 WAIT_SECONDS = 3.0
-"""Enough for a short look by another host."""
+"""How long a command waits for another host. That is enough if the other only looks, as `status` does."""
 _WHILE_WAITING: ContextVar[Callable[[str], object] | None] = ContextVar("waiting", default=None)
 
 
@@ -107,6 +122,8 @@ def mark_of_other_host(folder: Path) -> Path | None:
     for path in folder.glob(".in-use-*"):
         if (mark := MARK.fullmatch(path.name)) is None:
             continue
+        # A near mark is from our own kernel, as in another container. We can see its lock, so it
+        # does not count without one.
         is_near = mark["machine"] == _machine()
         with suppress(FileNotFoundError):  # just released
             is_locked, is_fresh = _state_of(path)
@@ -121,7 +138,7 @@ def mark_of_other_host(folder: Path) -> Path | None:
 def _state_of(path: Path) -> tuple[bool, bool]:
     import fcntl
 
-    with path.open() as file:  # which makes NFS ask its server for the time
+    with path.open() as file:  # opening makes NFS fetch the file's present times from its server
         is_fresh = time.time() - os.fstat(file.fileno()).st_mtime < EXPIRY_SECONDS
         try:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -131,7 +148,10 @@ def _state_of(path: Path) -> tuple[bool, bool]:
 
 
 def _is_this_host(host: str, *, is_near: bool) -> bool:
-    """Docker makes up a name for each container, and a Mac takes one from each network."""
+    """Return whether a name is this host's.
+
+    Docker makes up a name for each container, and a Mac takes one from each network.
+    """
     is_made_up = any(re.fullmatch("[0-9a-f]{12}", name) for name in (host, _host()))
     return host == _host() or (is_near and (is_made_up or sys.platform == "darwin"))
 
@@ -150,7 +170,7 @@ def _host() -> str:
 
 @cache
 def _machine() -> str:
-    """Return what processes share that see each other's locks."""
+    """Return an id of the running kernel. Processes with the same id see each other's locks."""
     return boot_id()[:8] or f"{uuid.getnode():x}"
 
 

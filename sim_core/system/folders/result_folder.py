@@ -1,6 +1,22 @@
 """Tell the files that quorumlab wrote into an experiment's folder from those of the user.
 
-A data set such as `tables/agents` has many files, and programs read whichever they find. So it is
+Users edit a plot or save notes beside the results, and a later command writes the results again, or
+deletes the experiment. It must harm none of that. A name does not tell whose a file is, so the file
+`.written` has the hash of everything that quorumlab has written under each name. A file is
+quorumlab's if it has such a hash.
+
+Within `ResultFolder.recording`, each `write_whole` into the folder takes these steps:
+
+1. If the file in the way is the user's, it is renamed, with a warning.
+2. The new hash is appended to `.written`. This comes first, so that a kill leaves no unrecorded
+   file.
+3. The new file takes its place.
+
+For example, an edited `report.html` becomes `report.edited.html`, so the usual name never shows
+outdated numbers. An edited file in `plots/` or `paper/` keeps its name until quorumlab has a
+different one to write.
+
+A *data set* such as `tables/agents` has many files, and programs read whichever they find. So it is
 built in a temporary folder, and comes and goes by one renaming: it is complete or absent.
 """
 
@@ -27,7 +43,7 @@ from quorumlab.sim_core.system.machine.fault_points import fault_point
 
 LOG = logging.getLogger("quorumlab.experiment")
 RECORD = ".written"
-"""Gets a line with hash and name before a file appears, so a kill leaves none unrecorded."""
+"""The file with a line of hash and name for everything that quorumlab has written into the folder."""
 LINE = re.compile(
     r'^([0-9a-f]{64}) ("(?:[ !#-\[\]-~]|\\["\\bfnrt]|\\u[0-9a-f]{4})*")$', re.MULTILINE
 )

@@ -6,8 +6,9 @@ quorumlab's, and that no process needs it any more:
 - The name says that quorumlab made it, and on which host: `quorumlab-3fa9c1-k2x_09ab`.
 - Its process holds a lock on it, which the system releases however the process ends.
 
-A process that makes a folder first removes those beside it that have this host's name, this user as their
-owner, and no lock. Folders of other hosts stay, because a shared disk may not show their locks.
+A process that makes a folder first removes those beside it that have this host's name, this user as
+their owner, and no lock. Folders of other hosts stay, because a shared disk may not show their
+locks.
 
     with TemporaryFolder() as folder:
         (folder / "table.csv").write_text("...")
@@ -161,6 +162,8 @@ def _new_locked(parent: Path, prefix: str) -> tuple[Path, int | None]:
             continue
         except OSError:
             return folder, None
+        # Another process may have removed the folder after we opened it, and before we had its
+        # lock.
         if folder.exists():
             return folder, lock
         os.close(lock)

@@ -1,6 +1,13 @@
-"""The identity of a workspace, which marks its records on servers that others use too.
+"""The identity of a workspace, which marks its records on servers that other workspaces use too.
 
-It is a random name in a file. A workspace that is moved keeps it, and a copy gets a new one.
+Two workspaces may publish experiments of the same name to one MLflow or Prefect, and each must
+replace or delete only its own records. So each has a random id in `identity.json`. A workspace that
+is moved keeps its id, and a copy gets a new one. An id in the ledger could not do that, since it
+would be copied too.
+
+The file therefore also records its own path, inode and time. For example, after
+`cp -r workspace backup`, the file in `backup` has another inode, and the original is still at the
+recorded path. So `backup` is a copy.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """What differs between Linux, macOS and Windows.
 
-This module loads on all three, and without `quorumlab[all]`: functions import psutil and the modules
-that Windows lacks. A model's worker cannot import it, because it runs in the user's Python.
+This module loads on all three, and without `quorumlab[all]`: functions import psutil and the
+modules that Windows lacks. A model's process cannot import it, because it runs in the user's
+Python.
 """
 
 from __future__ import annotations
