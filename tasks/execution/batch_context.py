@@ -1,7 +1,7 @@
 """What the batches of a round share with each other, and with the loop that hands them out.
 
-Each batch runs in a thread of the driver. It reports to the loop in `tasks/simulate.py` by appending
-to a queue here, such as `returned`, which that loop empties about once a second.
+Each batch runs in a thread of the driver. It reports to the loop in `tasks/simulate.py` by
+appending to a queue here, such as `returned`, which that loop empties about once a second.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class BatchContext:
         self.returned: deque[RunSpec] = deque()
         """Runs that were behind a slow one, and need another batch."""
         self.warm_ups: WarmUps | None = None
-        """Set if runs can start from the warm-ups of others."""
+        """The stored warm-ups, if runs of this round can start from those of other runs."""
         self.warmed_up: deque[str] = deque()
         """Keys of the runs whose warm-up is in the ledger now."""
         self.shared = SharedRuns(session, self.workload.end)

@@ -4,17 +4,17 @@ A worker stores nothing. It sends segments, and ahead of a segment the parts of 
 or large files. The batch's thread in the driver passes each segment through these steps:
 
 1. If the run has started from the warm-up of another run, the copy of those steps goes first.
-2. If the worker could not use the run's checkpoint and has begun at step 0 again, the run gets a new
-   attempt, because stored steps are never overwritten.
+2. If the worker could not use the run's checkpoint and has begun at step 0 again, the run gets a
+   new attempt, because stored steps are never overwritten.
 3. The run's files are stored. They come before the result, so that no result lacks its files.
 4. The checkpoint is signed, and the segment is handed to the ledger's writer. The thread does not
    wait for the commit, so the worker can go on. Until the commit, the segment is *pending*.
 5. Once it is committed, the segment is counted: the progress display moves, and after a run's last
    segment its outputs may be delivered to the user's folder.
 
-For example, a run of 120 steps with `checkpoint.every=50` sends the segments 0-49, 50-99 and 100-119.
-If the command is killed while the second is pending, the user has been told of 50 steps, and the
-ledger has at least those.
+For example, a run of 120 steps with `checkpoint.every=50` sends the segments 0-49, 50-99 and
+100-119. If the command is killed while the second is pending, the user has been told of 50 steps,
+and the ledger has at least those.
 """
 
 from __future__ import annotations
@@ -129,6 +129,7 @@ class BatchSegments:
         """Hand a segment to the writer. One with a large checkpoint has its own transaction."""
         claim, begun = self.claims[spec.run_key], self._arrivals.begun.get(spec.run_key)
         segment = signed(segment, spec.model, begun)
+        # The writer puts all its checkpoints into one new file, but a large one has begun its own.
         if begun is None:
             written = self._context.writer.submit(claim, segment)
         else:
@@ -138,7 +139,8 @@ class BatchSegments:
             written.set_result(None)
         self._pending.append((written, segment))
         if segment.next_step == claim.warm_up_end:
-            self.await_written()  # together with a later segment, it would lose its checkpoint
+            # Of a run's segments in one transaction, only the last keeps its checkpoint.
+            self.await_written()
         self.count_written()
 
     def count_written(self) -> None:

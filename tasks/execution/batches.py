@@ -1,4 +1,10 @@
-"""Batches of runs, and limits on how many are in flight. Results do not depend on this."""
+"""Batches of runs, and limits on how many are in flight. Results do not depend on this.
+
+Every 10 seconds, `Adaptation` looks at the memory, at the CPU use of other programs, and at the
+ledger's speed. After a shortage, one batch fewer is in flight, and batches may be half as large.
+From the third calm check in a row, each check takes one such step back. `schedule` decides what
+goes into a batch.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Give up an experiment whose first runs all fail with the same error."""
+"""Give up an experiment whose first runs all fail with the same error.
+
+A mistake in the model would otherwise fail each of 10,000 runs. If the first batch has only
+failures with the same first line, all but the first replicates of each point are held back. As soon
+as any run succeeds, or fails in another way, they return to the schedule. Otherwise they stay
+planned, and a second command tries them all.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The interface of executors."""
+"""The interface of executors. An executor provides workers, and knows nothing of the ledger.
+
+The thread of a batch calls `follow` with the batch's jobs, and gets what the worker yields:
+segments, errors of runs, parts of files, and heartbeats. If the caller stops reading, the work
+stops too. An executor repeats nothing after a crash. It raises `WorkerDied`, because only the
+caller knows what is committed (see `simulate_batch`).
+"""
 
 from __future__ import annotations
 

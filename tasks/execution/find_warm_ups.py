@@ -37,7 +37,7 @@ class _Leader(NamedTuple):
 
 
 class WarmUps:
-    """The attempts with a checkpoint that others can start from. Batches use it from their threads.
+    """The attempts with a checkpoint that other runs can start from. Batches use it from their threads.
 
     The ledger has no column for a warm-up. So it is read once, and batches add what they store later.
     """

@@ -1,4 +1,9 @@
-"""Simulate a batch, and say each second what is being executed."""
+"""Simulate a batch, and say each second what is being executed. `runs/watch.py` explains heartbeats.
+
+A worker process can send from any thread, so it simulates in its main thread
+(`sending_heartbeats`). A task of Ray and the inline executor can only yield, so there the
+simulation gets the second thread (`simulate_with_heartbeats`).
+"""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from quorumlab.sim_core.runs.simulate import Resources
 
 NOTABLE_SECONDS = 20.0
-"""Of all workers together."""
+"""The time, summed over all workers, below which the cost is not worth a note."""
 
 
 class IsolationCost:

@@ -1,10 +1,10 @@
 """Begin a sweep in worker processes, and move to the Ray of `quorumlab up` only if that is worth it.
 
-That Ray lets the experiments of a workspace take turns on the CPUs. But joining it takes seconds, and
-each of its workers imports the model's libraries for itself, which can outlast a small sweep. How long
-a sweep takes is not known before it runs. So an experiment that is alone begins at once, in forks of
-its command. It moves when it has proved so long that the joining matters little, or as soon as
-another experiment wants the CPUs too. Batches that have begun stay where they are.
+That Ray lets the experiments of a workspace take turns on the CPUs. But joining it takes seconds,
+and each of its workers imports the model's libraries for itself, which can outlast a small sweep.
+How long a sweep takes is not known before it runs. So an experiment that is alone begins at once,
+in forks of its command. It moves when it has proved so long that the joining matters little, or as
+soon as another experiment wants the CPUs too. Batches that have begun stay where they are.
 
 For example, 75 quick runs never join Ray. A sweep of an hour joins it after half a minute.
 """
@@ -48,7 +48,7 @@ class LateRay(WatchedExecutor):
         return self._current.describe()
 
     def figures(self) -> dict[str, float]:
-        """Return those of the executor that gets the next batch."""
+        """Return the figures of the executor that gets the next batch."""
         return self._current.figures()
 
     def show_demand(self, count: Callable[[], int]) -> None:

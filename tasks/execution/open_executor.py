@@ -1,4 +1,17 @@
-"""Choose and start an executor."""
+"""Choose and start an executor. All executors give the same results.
+
+Ray takes seconds to start, and worker processes almost none. So `executor=auto` chooses like this:
+
+- Without `quorumlab up`, it takes worker processes. It starts a Ray of its own only for simulations
+  of at least `AUTO_MIN_NODES` agents, or for those that are split into partitions.
+- With `up`, it takes the Ray that `up` keeps, on which experiments share the CPUs. A small
+  simulation that is alone in the workspace begins in worker processes, and joins that Ray only
+  later (`late_ray`).
+- If the Ray that it has chosen does not work, it warns, and takes worker processes.
+
+An executor that the user has named is not replaced if it fails. In `min_nodes`, a *node* is an
+agent of the built-in model's network, and not a node of a Ray cluster.
+"""
 
 from __future__ import annotations
 

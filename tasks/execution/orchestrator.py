@@ -1,4 +1,4 @@
-"""How stages and batches are run without Prefect. `prefect_tasks` has the other way."""
+"""How stages and batches are run without Prefect. `flows/flow_run.py` has the subclass that uses it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Execute batches in worker processes, without Ray or a server. Each runs `worker_process`."""
+"""Execute batches in worker processes, without Ray or a server. Each runs `worker_process`.
+
+A worker serves one batch at a time, over a socket, and is used again for the next. If it dies, or
+its batch is stopped early, it is closed, and its slot gets a new worker when a batch needs one. A
+worker exits as soon as its socket closes, so it does not outlive a killed driver.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +75,7 @@ class Worker(ChildProcess):
 
 
 class _Spares:
-    """Workers that are started ahead, as many as the last executor had. None has run a model."""
+    """Fresh workers that are started ahead for the next experiment, as many as the last one had."""
 
     def __init__(self) -> None:
         self.ready: list[Worker] = []

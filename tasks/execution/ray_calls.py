@@ -1,7 +1,7 @@
 """Everything that the executor asks of Ray, in a process that is connected to it.
 
-Ray's retries are off: the thread that waits for a batch notices a dead worker and decides what to repeat.
-Work and results pass as pickles, so this process need not import any model.
+Ray's retries are off: the thread that waits for a batch notices a dead worker and decides what to
+repeat. Work and results pass as pickles, so this process need not import any model.
 """
 
 from __future__ import annotations
@@ -158,7 +158,7 @@ class RayCalls:
 
 
 def job_named(name: str) -> Any:
-    """Return the `job_config` that gives a driver a name in Ray's dashboard."""
+    """Return the `job_config` that gives this process's job a name in Ray's dashboard."""
     from ray.job_config import JobConfig
 
     return JobConfig(metadata={"job_name": name})

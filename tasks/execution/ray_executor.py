@@ -1,4 +1,28 @@
-"""Execute each batch as one streaming task: on a local Ray, the Ray of `up`, or a cluster."""
+"""Execute each batch as one streaming task of Ray.
+
+There are three Rays that a command can use:
+
+- Its own, which it starts and ends (`ray_start`, `quiet_ray`). The driver calls it directly
+  (`ray_calls`).
+- The Ray of `quorumlab up`, which the experiments of a workspace share (`shared_ray`,
+  `shared_executor`).
+- A cluster. The driver calls these last two through a child process (`ray_link`).
+
+The way of a batch:
+
+1. The driver submits a task that asks for the CPUs and memory of one run. While the task waits,
+   `ray_capacity` checks that some node is large enough, since Ray itself would wait for ever.
+2. On a cluster, the worker first checks that its node would simulate what was planned
+   (`ray_worker`). A node that differs gets no more work (`ray_nodes`), and the batch is submitted
+   again. If the node only lacks libraries, Ray installs the model's `requirements` first.
+3. The worker streams its segments back. Nodes need no access to the workspace: checkpoints come
+   with the task, or through `ray_relay` if they are large.
+
+For example, if a node has other data in an input file, the user gets one warning, and the other
+nodes do its work. Ray's own retries are off, because they would repeat a batch from its start. A
+dead worker or node becomes `WorkerDied`, and `simulate_batch` resumes the runs from their
+checkpoints.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,20 @@
 """Use a Ray that outlives this command through a child process, `ray_link_process`.
 
-Ray ends a connected process when its head or node dies, and reads its token only once. With a child in
-between, a command can say what has happened, and a notebook survives and can use another Ray afterwards.
-The command itself is not connected, so it must not call Ray.
+Ray ends a connected process when its head or node dies, and reads its token only once. With a child
+in between, a command can say what has happened, and a notebook survives and can use another Ray
+afterwards.
+
+    driver: RayLink  <- Unix socket ->  child: RayCalls  <- Ray ->  workers
+
+1. `RayLink` starts the child, with the variables that this Ray needs, such as its token.
+2. `connect` has the child import Ray and join it.
+3. Each call opens a connection of its own to the child, so the threads of the batches do not wait
+   for each other. Work and results pass through as bytes, and the child imports no model.
+4. When the driver hangs up or is killed, the child exits, and Ray ends its tasks.
+
+For example, if the cluster's head stops during a sweep, Ray ends the child. The driver's next call
+raises `ServiceLost`, and the experiment can be resumed later. The driver itself
+is not connected, so it must not call Ray. `call` and `within` have the child do that.
 """
 
 from __future__ import annotations

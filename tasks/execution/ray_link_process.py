@@ -1,4 +1,4 @@
-"""The child of a `RayLink`: Ray's driver, which serves `RayCalls` to its command.
+"""The child of a `RayLink`: the process that is connected to Ray, and serves `RayCalls` to its command.
 
 Each call has its own connection to a socket in a private folder. The process exits when the command
 hangs up. Keep the imports few, because the command waits for them.

@@ -12,7 +12,7 @@ from quorumlab.tasks.execution.ray_capacity import AUTOSCALED, Nodes, sizes_of
 
 
 class UsableNodes:
-    """Leaves out the nodes that differ, and says when one is lost. Threads may share it."""
+    """Leaves out nodes that differ from the driver's host, and warns of lost ones. Thread-safe."""
 
     def __init__(
         self, every: Callable[[], Nodes], address: str, warn: Callable[[str], None]
@@ -23,7 +23,7 @@ class UsableNodes:
         self._lock = threading.RLock()
 
     def __call__(self) -> Nodes:
-        """Return them, dead ones included."""
+        """Return the nodes that were not refused, dead ones included."""
         with self._lock:
             nodes = [node for node in self._every() if node["NodeID"] not in self._refused]
             for node in (n for n in nodes if n["NodeID"] in self._living and not n["Alive"]):
@@ -38,7 +38,7 @@ class UsableNodes:
         """Give no more work to a node, whose name ends with the start of its id.
 
         Raises:
-            RayNodeDiffers: no other one has CPUs.
+            RayNodeDiffers: no other node has CPUs.
         """
         error, start = RayNodeDiffers(node=name, reason=reason), name.rpartition("/")[2]
         with self._lock:

@@ -1,7 +1,14 @@
 """Bring the large checkpoints from which runs resume to a node that cannot see the workspace.
 
-A task cannot call the driver. So it starts a small actor on its node, through which a thread of
-the driver passes the parts of the run that is about to begin. Only a few are under way at a time.
+Such a checkpoint may not fit into Ray's object store, so it cannot travel with the task (see
+`runs/large_states.py`). A task cannot call the driver either. So the two meet at a small actor, the
+*relay*:
+
+1. The task gets a stand-in for the parts of each checkpoint, which has the relay's name.
+2. When a run begins, the task starts the relay on its own node, and tells it the run's key.
+3. A thread on the driver's host finds the relay by its name, and puts that run's parts into it. The
+   relay holds `PARTS_AHEAD` of them, so a checkpoint of 1 GiB needs only a few MiB on the way.
+4. After the last part, the thread says whether the file still had the hash that was signed.
 """
 
 from __future__ import annotations

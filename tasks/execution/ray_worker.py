@@ -1,5 +1,9 @@
 """The part of the Ray executor that runs in its workers.
 
+A node of a cluster may have other libraries or data than the driver's host, and its results would
+then be stored under keys that do not describe them. So the worker computes the run keys again, and
+loads the model, before it simulates. If that shows a difference, its only answer is an `UnfitNode`.
+
 Ray is imported late, because it reads its authentication settings on import.
 """
 

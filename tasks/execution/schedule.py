@@ -1,12 +1,29 @@
 """Decide which runs are executed next, and how many in one batch. Results do not depend on this.
 
-The first replicate of each point shows how long its runs take. Then long runs go first, and short
-ones in batches that shrink towards the end, so that all workers finish together.
+Each batch costs the driver about a tenth of a second, so quick runs need large batches. But one
+large batch at the end would leave the other workers idle. How long runs take is not known
+beforehand, and differs between points. So the schedule measures that (`Pace`), and makes each batch
+only when there is room for it:
+
+1. Points that have not been tried come first, with one replicate each.
+2. Then points with long runs go first, so that no long run begins last. Points with similar runs
+   take turns.
+3. A batch is filled up to half of one worker's share of the remaining time, within `MIN_SECONDS`
+   and `MAX_SECONDS`. So batches shrink towards the end, and all workers finish together.
+
+For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each. The next batch gets 25
+s, or 250 runs, and the one after it 187. If the estimate proves too low, the worker returns the
+runs behind a slow one (`runs/watch.py`).
+
+A *unit* is what is never spread over batches if it fits into one: a single run of a user's model,
+or replicates of the built-in model that advance together. A *kind* of run is what it needs in CPUs
+and memory (see `room`).
 
 The runs of a point are taken from their sequence only when they are next in line. A plan makes each
 run at that moment, so the runs that wait take no memory.
 
-A run that can start from the warm-up of another is held back until that is stored: see `runs/warm_ups.py`.
+A run that can start from the warm-up of another is held back until that is stored: see
+`runs/warm_ups.py`.
 """
 
 from __future__ import annotations
@@ -32,11 +49,11 @@ MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
 """Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
 MAX_RUNS = 1_000
 MAX_FOLLOWERS = 50
-"""In a batch, each comes with a checkpoint of up to 4 MB."""
+"""The most runs in a batch if they start from warm-ups. Each comes with a checkpoint of up to 4 MB."""
 LONG_SECONDS = 1.0
-"""Shorter runs keep their order."""
+"""Runs that are shorter than this are not sorted by their length."""
 BATCHES_PER_WORKER = 8
-"""Target minimum for runs that advance together."""
+"""If replicates advance together, their units are kept small enough for about so many batches."""
 GOOD_TOGETHER, MAX_TOGETHER = 25, 100
 """Advancing replicates together saves much time up to the first size, and none beyond the second."""
 
@@ -73,10 +90,10 @@ class _Point:
     index: int
     kind: RunKind
     units: deque[Unit] = field(default_factory=deque)
-    """Those that are next in line. There is one as long as any run waits."""
+    """The units that are next in line. There is at least one as long as any run waits."""
     runs: Sequence[RunSpec] = ()
     later: range = range(0)
-    """The places of those among `runs` that wait behind the units."""
+    """The places in `runs` of the runs that wait behind the units."""
     n_steps: int = 0
     n_taken: int = 0
     """Units that were handed out."""
@@ -114,12 +131,12 @@ class Schedule:
         self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
         self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
-        """A heap for each kind of run, in which a point's earlier ranks stay."""
+        """A heap of points for each kind of run. Outdated ranks stay in it until `_first` meets them."""
         self._n_runs = self._n_batches = 0
         self._seconds = 0.0
         """What the waiting runs of measured points will take."""
         self._least_seconds = MIN_SECONDS
-        """A longer experiment need not end as evenly."""
+        """The least time of a batch. It is higher in a long experiment, which need not end as evenly."""
         self._unchecked = points[-1][0].point if checks_seed else None
         self._held: dict[str, list[list[RunSpec]]] = {}
         """The waves of runs that wait for a leader, by its key."""
@@ -244,7 +261,9 @@ class Schedule:
         part = self._seconds / (2 * n_workers)
         self._least_seconds = max(self._least_seconds, min(LONG_SECONDS, part / 20))
         target = min(MAX_SECONDS, max_seconds, max(self._least_seconds, part))
+        # Untried points have no time yet. They are spread over about four batches for each worker.
         untried = math.ceil(min(len(self._points), self._n_runs) / (4 * n_workers))
+        # `share` is how full the batch is: 1 means full.
         specs, share = self._with_check(kind), 0.0
         while len(specs) < max_runs and (first := self._first(kind)):
             label, point = first
@@ -267,7 +286,7 @@ class Schedule:
         return Batch(self._n_batches - 1, specs)
 
     def _with_check(self, kind: RunKind) -> list[RunSpec]:
-        """Return the run to be repeated, as soon as it is known to be short.
+        """Return the run that is repeated to check the model's seed, as soon as it is known to be short.
 
         It is the last run of the last point, because the first point often has less randomness.
         If that is long, the run that is handed out last takes its place: it is among the shortest.

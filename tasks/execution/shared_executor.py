@@ -50,7 +50,7 @@ class SharedExecutor(RayExecutor):
     ) -> None:
         size = link.nodes()[0]["Resources"]
         self._free_cpus = min(n_cpus(config), int(size["CPU"]))
-        """Those of `executor.num_cpus` that no task has asked for."""
+        """How many of `executor.num_cpus` no task of this command has asked for."""
         self._most = {"num_cpus": self._free_cpus, "memory": int(size["memory"])}
         self._turns, self._processes = threading.Condition(), set[psutil.Process]()
         config = config.model_copy(update={"num_cpus": self._free_cpus})

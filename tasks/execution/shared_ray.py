@@ -15,7 +15,7 @@ from quorumlab.sim_core.system.machine.operating_system import boot_id
 
 RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
-"""A worker's child is the watcher that ends a model's processes. If Ray killed it, they would stay."""
+"""Keeps Ray from killing a worker's children. One is the watcher, which must end the model's processes."""
 ON_LOOPBACK = SPARE_WATCHER | {
     # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",

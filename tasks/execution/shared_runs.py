@@ -1,4 +1,9 @@
-"""Wait for the runs that another command is simulating, once all others are handed out."""
+"""Wait for the runs that another command is simulating, once all other runs are handed out.
+
+Two experiments that run at once may have runs in common. The command that claims such a run first
+simulates it. The other command asks the ledger now and then, and takes the result. If the first
+command dies or fails the run, the run is free again, and returns to the schedule of the second.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from quorumlab.tasks.session import Session
 
 
 class SharedRuns:
-    """The runs that this command has left to others. Batches may add to them from their threads."""
+    """The runs that this command has left to other commands. Batches may add to them from their threads."""
 
     def __init__(self, session: Session, ended: Callable[[RunSpec], None] = lambda _: None) -> None:
         self._session, self._ended = session, ended

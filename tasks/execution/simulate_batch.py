@@ -1,4 +1,27 @@
-"""Execute a batch of runs, from the claim to the last committed segment."""
+"""Execute a batch of runs, from the claim to the last committed segment, also if workers die.
+
+This runs in a thread of the driver. One *try* has these steps:
+
+1. Claim the runs in the ledger. Those that another command has finished or is simulating drop out.
+2. Find where each run starts: at its newest checkpoint that is whole and signed, or else after the
+   warm-up of another run, or at step 0. If that is not the end of its attempt, the run gets a new
+   attempt.
+3. Send the runs to a worker, and store the segments that come back (`batch_segments`).
+
+An error that the model raises fails that run, and this command does not try it again. A worker that
+*dies* says nothing, and any of its runs may have killed it, or none. So the runs that are not over
+get further tries *one by one*, each from its last checkpoint. A run fails once it has been alone in
+`limits.attempts` deaths in a row without getting further. The ledger keeps this count, as
+`Claim.tries`.
+
+For example, run 3 of a batch of five always crashes its worker. Runs 1 and 2 are committed by then.
+Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If the worker was only killed
+once from outside, all five finish. A batch that finds runs of a killed *command* also goes one by
+one, for the same reason.
+
+The thread also acts on the worker's heartbeats. Runs behind a slow run go back to the schedule. If
+a run is stuck in a step beyond its time limit, it fails, and its worker is killed.
+"""
 
 from __future__ import annotations
 
@@ -49,10 +72,8 @@ COMPILING = (
 def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
     """Execute a batch's runs and commit their segments; return what was done for each run.
 
-    When a worker dies, its runs resume from their checkpoints in another one. Any of them may have
-    killed it, so each resumes alone. The run that kills its worker fails after
-    `limits.attempts` deaths without progress, and the others finish. Runs that another command
-    has finished or is simulating go to `context.shared` instead.
+    Runs that another command has finished or is simulating go to `context.shared`, and runs that the
+    worker has given up go to `context.returned`. Neither kind is in the result.
     """
     LOG.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch, context, log)
@@ -94,7 +115,7 @@ class _Work:
         """The runs that other commands or batches take care of."""
 
     def is_over(self, run_key: str) -> bool:
-        """Return whether a run has its result, has failed, or is left to others."""
+        """Return whether a run has its result, has failed, or is left to another batch or command."""
         return run_key in self._left or (run_key in self.done and self.done[run_key].is_over)
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
@@ -106,6 +127,7 @@ class _Work:
         self._left |= {spec.run_key for spec in specs} - claims.keys()
         self._context.shared.add(standing)
         specs = standing.free
+        # An earlier command has died with these runs. One of them may have killed it.
         if len(specs) > 1 and any(claim.was_abandoned for claim in claims.values()):
             self.one_by_one = True
             return
@@ -123,7 +145,7 @@ class _Work:
                     if not isinstance(item, Heartbeat):
                         self._take(item, trace)
                     elif not self._hear(item):
-                        break  # which ends the worker
+                        break  # closing `items` kills the worker
                     if self._context.stopping.is_set():
                         raise Interrupted("the experiment was stopped")
                 self._segments.await_written()
@@ -152,6 +174,7 @@ class _Work:
             self._session.note(COMPILING)
         self._segments.count_written()
         if heartbeat.seconds >= SLOW_SECONDS and not context.executor.dies_with_driver:
+            # When runs are tried one by one, the worker does not know of those that wait here.
             unsent = [other for other in self._specs if other not in self._segments.senders]
             self._return([*heartbeat.returned, *unsent])
         if self.is_over(key):
@@ -187,7 +210,8 @@ class _Work:
     def _has_killed(self, spec: RunSpec) -> bool:
         """Fail a run if its process has died too often, and return whether it has.
 
-        The death of a driver counts half, because it may have another cause.
+        If only the ledger tells of the deaths, whole commands have died, perhaps for another reason.
+        The run then gets twice as many tries, unless it is simulated in the driver itself.
         """
         claim, attempts = self._claims[spec.run_key], self._session.config.limits.attempts
         was_seen = self._death is not None or self._context.executor.dies_with_driver
@@ -202,7 +226,7 @@ class _Work:
         return True
 
     def _job(self, spec: RunSpec) -> Job:
-        """Return a run with its newest checkpoint; without a profiler where its worker has died."""
+        """Return a run with the checkpoint from which it starts, if there is one."""
         claim = self._claims[spec.run_key]
         start, head, checkpoint, session = 0, None, None, self._session
         if claim.checkpoints:
@@ -219,9 +243,11 @@ class _Work:
             if branch is not None:
                 warm_up, checkpoint = branch
             first_own_step = start if warm_up is None else warm_up.next_step
+            # This run will store no warm-up, so the runs that wait for it need wait no longer.
             if first_own_step >= (claim.warm_up_end or 0):
                 self._context.warmed_up.append(spec.run_key)
         self._segments.expect(spec.run_key, start, warm_up)
+        # The profiler itself may be what has killed the worker.
         profile = spec.profile if self._death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
             spec = replace(spec, detail=claim.detail, profile=profile)
@@ -270,7 +296,7 @@ def load_checkpoint(
     log: Log,
     warn: Callable[[str], None] = lambda _: None,
 ) -> tuple[int, str | None, bytes | None]:
-    """Return step, hash and bytes of a run's newest checkpoint that is whole; step 0 without one."""
+    """Return step, hash and bytes of a run's newest checkpoint that passes all checks, or else step 0."""
     for stored in claim.checkpoints:
         try:
             content = verified(folder.read(stored), claim.run_key, model, stored.name)

@@ -22,7 +22,7 @@ class StoredProgress:
     missing: PlannedRuns
     """The runs without a result."""
     resumed_steps: dict[str, int] = field(default_factory=dict)
-    """The steps that some of those need not repeat, by run key."""
+    """The step from which each of the missing runs can resume, by run key."""
     has_checked_seed: bool = False
     is_untouched: bool = True
     """Whether no run has begun or ended."""

@@ -20,7 +20,7 @@ class _Worker:
 
     place: str
     runs: dict[str, tuple[RunSpec, int]]
-    """Those that are not over, in order, each with the step at which it starts."""
+    """The batch's runs that are not over, in order, each with the step at which it starts."""
     since: float
     """When it was done with its previous run."""
     heartbeat: Heartbeat | None = None
