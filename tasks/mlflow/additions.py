@@ -1,6 +1,11 @@
 """What users have added to an MLflow run of ours, and how it moves to the run that replaces it.
 
-A run records a short hash of everything that quorumlab writes to it. All else is a user's.
+Users add tags, notes and files in MLflow, which does not record who wrote what. So each run has
+hidden tags with a short hash of every tag, line of description, parameter, metric and file that
+quorumlab has written to it. Whatever is not in this record is a user's.
+
+For example, a user tags a point `reviewed=yes`, and then adds replicates. That tag is not in the
+old run's record, so `copy_additions` sets it on the new run before the old one is deleted.
 """
 
 from __future__ import annotations

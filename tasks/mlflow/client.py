@@ -49,7 +49,7 @@ SETTINGS = {
     "MLFLOW_SUPPRESS_PRINTING_URL_TO_STDOUT": "true",  # two lines for each run
     RETRIES: "3",  # the next command publishes anyway
     TIMEOUT: "30",
-    "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # else it keeps writing to a deleted file
+    "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # a pool would keep writing to a deleted file
 }
 
 

@@ -1,4 +1,10 @@
-"""What marks a live run in MLflow, and how it becomes the run with the final results."""
+"""What marks a live run in MLflow, and how it becomes the run with the final results.
+
+A *live* run shows progress while an experiment is simulated. It gets the final results in place, so
+that a link which somebody has copied meanwhile keeps working. That is not always possible, because
+MLflow can neither change a parameter nor delete a metric. `LiveRuns.completed_by` then asks for a
+new run, which replaces the live one.
+"""
 
 from __future__ import annotations
 
@@ -50,17 +56,17 @@ class LiveRuns:
     """The live runs among those of an experiment."""
 
     def __init__(self, runs: Iterable[Run] = ()) -> None:
-        """Sort them by subject. One has several if its parameters changed between commands."""
+        """Sort the runs by subject. A subject has several if its parameters changed between commands."""
         self._by_subject: dict[str, list[Run]] = {}
         for run in filter(is_live, runs):
             self.add(run)
 
     def add(self, run: Run) -> None:
-        """Add one."""
+        """Add a live run."""
         self._by_subject.setdefault(run.data.tags.get(SUBJECT, ""), []).append(run)
 
     def find(self, content: Content) -> Run | None:
-        """Return the one that can show a content. MLflow cannot change a parameter."""
+        """Return the live run that can show a content. MLflow cannot change a parameter."""
         found = (
             run for run in self._by_subject.get(content.subject, ()) if _opens_on(run, content)
         )

@@ -1,4 +1,9 @@
-"""What MLflow shows of an experiment: parameters, means, curves and origin of each of its runs."""
+"""What MLflow shows of an experiment: parameters, means, curves and origin of each of its runs.
+
+A `Content` describes one MLflow run, and nothing here talks to MLflow. Its `subject` says what the
+run is about, such as a certain point, and its `digest` is a hash of what the run shows. With these
+two, `runs` tells whether a published run is up to date, and which run replaces it if it is not.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +77,7 @@ class Content:
     texts: Callable[[], dict[str, str]] = dict
     """Small files, by name."""
     folder: Path | None = None
-    """Its files are uploaded."""
+    """A folder whose files are uploaded."""
     note: str = ""
     parent: str = ""
     """The subject of the run that it is nested in."""
@@ -81,7 +86,7 @@ class Content:
     accepts_failures: bool = False
     """Whether failed runs are a part of its result."""
     began_ms: int | None = None
-    """When it was asked for, if that is not when its first replicate began, which may be reused."""
+    """Replaces the start of its first replicate, which may be reused from a much older experiment."""
 
     @property
     def subject(self) -> str:
@@ -110,7 +115,7 @@ class Content:
 
     @property
     def end_ms(self) -> int:
-        """So that MLflow's duration is the time that its replicates took together."""
+        """An end time with which MLflow's duration is the time that the replicates took together."""
         return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
 
 
@@ -197,7 +202,7 @@ def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]
 
 
 def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str:
-    """Return the name of an experiment's run. One that is only a hash gets its time and what was swept."""
+    """Return the name of an experiment's run. A generated name gets the time, and what was swept."""
     title = experiment.config.get("experiment", {}).get("title", "")
     if not re.fullmatch(rf"{re.escape(title)}-[0-9a-f]{{8}}", experiment.name):
         return experiment.name

@@ -20,9 +20,9 @@ from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.monitoring.sampling import read_resources
 
 MAX_ROWS = 100
-"""Values of a curve. A longer one gets the means of spans."""
+"""The most values of a curve. A longer curve gets the means of spans of steps."""
 FEW_POINTS, FEWER_ROWS = 10, 33
-"""A larger experiment gets coarser curves, since their values take most of the time."""
+"""With more points than this, curves get so many values, since writing them takes most of the time."""
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
 """Endings of the keys of an interval's bounds."""

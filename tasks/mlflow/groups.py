@@ -1,4 +1,4 @@
-"""Where an experiment is in MLflow. What MLflow calls an experiment is a group of ours."""
+"""Where an experiment is in MLflow. We say *group* for what MLflow calls an experiment."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A command's end of the process that talks to MLflow."""
+"""The driver's handle of the child process that talks to MLflow, which is `publisher`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,12 @@
 """Which runs in MLflow are ours. Other workspaces may publish to the same server under the same names.
 
-A run is ours if it carries our mark. Releases up to 0.2.0 wrote none. Their runs get it if the ledger
-shows that they are ours, and are left alone otherwise.
+A publication replaces and deletes runs, so it must never take a colleague's `tills` for ours. Each
+run therefore has a *mark*: a tag with the identity of its workspace
+(`system/folders/workspace_identity.py`). A copy of a workspace has another identity. It owns the
+runs in its own copy of `mlflow.db`, but none on a shared server.
+
+Releases up to 0.2.0 wrote no mark. Their runs get it if the ledger shows that they are ours, and
+are left alone otherwise, because a duplicate costs less than a colleague's lost run.
 """
 
 from __future__ import annotations

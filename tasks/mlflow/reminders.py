@@ -1,7 +1,19 @@
 """Files that say where MLflow has runs that are RUNNING, so that they are ended even after a kill.
 
-A command has one while it shows or publishes an experiment. Live runs carry its name in a tag. The
-command locks the file, so one without a lock was left behind. It is empty until MLflow has answered.
+MLflow would show the live runs of a killed command as RUNNING for ever. So a command keeps a
+*reminder*, such as `mlflow.running-3fa9c1d28b01c7e4` in the workspace, while it shows or publishes
+an experiment:
+
+1. It creates the file empty, and locks it. Its publisher shares the lock.
+2. Once MLflow has answered, and before any run is created, the file gets the place and the tags of
+   the runs.
+3. After the publication, the file is removed. If the driver dies first, the publisher ends the
+   runs, and removes it.
+4. If both die, the next command finds a reminder without a lock, and ends the runs
+   (`messenger.ending_left_runs`).
+
+Live runs carry the reminder's name in a tag, so a run that a later command has taken over is not
+ended.
 """
 
 from __future__ import annotations
@@ -34,12 +46,12 @@ class Reminder(BaseModel, frozen=True):
 
     tracking: TrackingConfig
     address_hash: str
-    """The address may come from the environment, and have a secret in it."""
+    """Only a hash is kept, because the address may come from the environment, and have a secret in it."""
     group: str
     identity: str
-    """That of the workspace."""
+    """The identity of the workspace."""
     tags: dict[str, str]
-    """Those of the runs' owner."""
+    """The tags that say whose the runs are."""
 
     @classmethod
     def of(cls, tracking: TrackingConfig, owner: Owner, group: str) -> Reminder:

@@ -1,12 +1,23 @@
-"""Publication of an experiment to MLflow: a parent run for the whole, and a child run for each point.
+"""Publish an experiment to MLflow: a parent run for the whole, and a child run for each point.
 
-MLflow shows what the ledger says, but it cannot change a parameter or a curve. So a run is tagged with
-the hash of its content. One that is complete and has the same hash stays. All others are written to
-their live run or created anew. They get what users added to the runs they replace, and those are deleted
-last. Publishing again therefore completes whatever a kill has interrupted.
+MLflow should show what the ledger says, but it cannot change a parameter or a curve, and it has no
+transactions. So each run is tagged with the hash of its content, and a publication compares hashes:
 
-The parent has the experiment's files, which are written while the points are published. So it begins as
-a live run without results, and is completed last.
+1. It finds the runs that this workspace has published for the experiment (`owner`).
+2. A run that is complete and has the wanted hash stays. Any other content is written to its live
+   run, or to a new run. A run gets its final status last, so one that a kill has left half written
+   is never taken for complete.
+3. The parent has the experiment's files, which the driver writes while the points are published. So
+   it begins as a live run without results, and is completed after the points.
+4. Outdated runs pass on what users have added to them (`additions`), and are deleted. If something
+   cannot be passed on, the old run stays, marked as superseded.
+
+Nothing is deleted before its successor is complete, so publishing again completes whatever a kill
+has interrupted.
+
+For example, going from 20 to 40 replicates changes the hash of every point. Each gets a new MLflow
+run, and a tag that the user had set on the old run moves to it. Publishing once more then finds
+every run as it should be.
 """
 
 from __future__ import annotations
@@ -88,7 +99,7 @@ class Job:
     tracking: TrackingConfig
     workspace: Path
     contents: Sequence[Content]
-    """The experiment's own is the last."""
+    """The content of each MLflow run. That of the whole experiment is the last."""
 
     def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
         """Say now and then how many runs are published."""
@@ -352,7 +363,7 @@ def delete_published(
     *,
     is_for_good: bool = False,
 ) -> int:
-    """Delete the MLflow runs of an experiment. Return how many of its name stay, as not its own.
+    """Delete the MLflow runs of an experiment. Return how many runs of that name are not ours.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
