@@ -1,4 +1,10 @@
-"""Apply the user's checks before results decide on further runs."""
+"""Apply the user's checks before results decide on further runs.
+
+A search chooses its next points from the results so far. If runs were checked only at the end, it
+could spend its budget around a result that is then quarantined. So the critical checks are applied
+after each round, except those that more runs could still satisfy, such as a check with `mostly` or
+a mean over a point's runs.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +22,7 @@ from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def steering_checks(config: ExperimentConfig) -> list[OwnExpectation]:
-    """Return the checks that no later run can satisfy again. The others wait for the last round."""
+    """Return the checks whose failure no further run can undo. The other checks wait for the last round."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
     return [check for check in checks if check.level == CRITICAL and is_final(check)]
 

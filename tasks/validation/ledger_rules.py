@@ -2,6 +2,9 @@
 
 A rule that fits one of its column expectations runs on the rows in the database, in the suite
 `ledger-TABLE`. The suite `ledger` expects of each other rule that no run has violations.
+
+The verdict itself comes from the queries in `sim_core/ledger`, which also name the runs that fail.
+If the library disagrees with a query, that is an error.
 """
 
 from __future__ import annotations

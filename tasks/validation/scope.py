@@ -1,4 +1,14 @@
-"""Which rows an expectation must see together."""
+"""Which rows an expectation must see together.
+
+Great Expectations judges whatever batch it is given. To be quick, we give it the rows of many runs
+at once, but only where that cannot change a verdict. For example, on the table `steps`:
+
+- "each value is between 0 and 1" judges each row by itself, so any rows can share a batch;
+- "the mean is below 5" or "the values increase" must see all steps of one run, and no others.
+
+The table `runs` has one row for each run. There, a mean is that of a point, and `mostly` or a
+z-score refers to the whole experiment.
+"""
 
 from __future__ import annotations
 

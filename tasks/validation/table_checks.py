@@ -1,4 +1,13 @@
-"""Give the rows of a table to Great Expectations in batches, and trace failures to their runs."""
+"""Give the rows of a table to Great Expectations in batches, and trace failures to their runs.
+
+A call of the library for each run would be slow, and all rows at once may not fit into memory. So
+the table is read a run at a time, as `Part`s. An expectation that needs a run's whole table gets
+each part by itself. For one that judges single rows, parts are joined up to `ROWS_AT_ONCE` rows
+(see `scope`).
+
+The library answers with the positions of the unexpected rows. For example, two runs have 100 rows
+each, and position 130 is unexpected: `Check` then blames the second run, and names its row 30.
+"""
 
 from __future__ import annotations
 
