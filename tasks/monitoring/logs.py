@@ -1,6 +1,8 @@
 """The log of a workspace: one file that the driver and its workers append to, through `logging`.
 
-Each record names its experiment, run and step. The driver rotates the file; the others follow.
+Each record names its experiment, run and step. Only the driver rotates the file, and the workers
+then open the new one. A queue to one writing process would lose the last messages of a killed
+worker.
 """
 
 from __future__ import annotations

@@ -32,7 +32,7 @@ class WorkerId:
     """A worker process."""
 
     node: str
-    """The machine, and the node of a Ray cluster where several may be on one."""
+    """The host's name. On a Ray cluster, the node's id follows, since a host may have several nodes."""
     pid: int
 
 
@@ -128,7 +128,7 @@ def here() -> WorkerId:
 
 
 def _seats(stays: Sequence[BatchExecution]) -> dict[WorkerId, WorkerId]:
-    """Return each worker's first predecessor, or itself. One that replaces another is no further worker.
+    """Return each worker's first predecessor, or itself. A replacement is no further worker.
 
     >>> dead, new = WorkerId("a", 1), WorkerId("a", 2)
     >>> _seats([BatchExecution(0, 1, dead, 0.0, 4.0), BatchExecution(1, 1, new, 5.0, 9.0)])[new].pid

@@ -1,7 +1,7 @@
 """Correct the states of Prefect's flow runs to match the ledger.
 
-Labels say what a flow run is about, because the parameters of a form name neither its workspace nor,
-as a rule, its experiment.
+Labels say what a flow run is about, because the parameters of a form name neither its workspace
+nor, as a rule, its experiment.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Record:
     parameters: dict[str, Any]
     """What describes its experiment: a `name`, or a `config` and `points`."""
     is_deployed: bool
-    """Whether a worker runs it again when it is scheduled."""
+    """Whether Prefect's worker runs it again when it is scheduled."""
     seconds_in_state: float
 
 
@@ -199,7 +199,8 @@ def _workspace_of(parameters: dict[str, Any]) -> Path | None:
 def correct(record: Record, state: str) -> None:
     """Set the state of a flow run: `finished`, `failed`, `cancelled`, `crashed` or `scheduled`.
 
-    `crashed` frees its concurrency slots; `scheduled` also lets a worker run it again, under the same id.
+    `crashed` frees its concurrency slots. `scheduled` also lets Prefect's worker run it again,
+    under the same id.
     """
     outer = record.ids[-1]
     with get_client(sync_client=True) as client:

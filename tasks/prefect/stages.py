@@ -82,7 +82,7 @@ def simulate_in_batch(
     del index
     done = simulate_batch(batch, context, BothLogs(get_run_logger()))
     if not (errors := [context.errors[key] for key in done if key in context.errors]):
-        return MappingProxyType(done)  # of a dict, Prefect would remember every value
+        return MappingProxyType(done)  # Prefect would keep track of every value of a plain dict
     message = f"{len(errors)} of {len(done)} runs failed: {errors[0]}"
     return Failed(message=message, data=BatchHasFailures(done))
 

@@ -1,8 +1,8 @@
 """Draw the charts of an experiment, and write their files.
 
-vl-convert holds the interpreter's lock while it draws, so threads would gain nothing. A command lets
-helper processes draw, and meanwhile makes the next charts. They are drawn in the order of the report,
-which begins with the figure that the answer names.
+vl-convert holds the interpreter's lock while it draws, so threads would gain nothing. A command
+lets helper processes draw, and meanwhile makes the next charts. They are drawn in the order of the
+report, which begins with the figure that the answer names.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def prepare_drawing() -> None:
 
 
 DRAWERS = PreparedPool(prepare_drawing, most=3)
-"""Each takes most of a second to start its engine, and the command cannot keep more of them busy."""
+"""Each takes most of a second to start vl-convert, and the command cannot keep more of them busy."""
 
 
 def write_pictures(
