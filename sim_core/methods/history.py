@@ -18,7 +18,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow, State
 
 OF_EVERY_POINT = ("label", "settings", "values")
-"""The fields of a stored point. Any others of the first point are the method's memory."""
+"""The fields of every stored point. Any further fields of the first point are the method's memory."""
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """Turn a round into a plan: its runs with their keys, the experiment's key, and its generated name.
 
 The *experiment's key* is a hash of what the plan runs (`sim_core.runs.plan`). An experiment without a
-name is called by its title and the first eight digits of a hash, such as `sweep-3fa94c01`. The same
+name is called by its title and the first eight digits of a hash, such as `shop-3fa94c01`. The same
 command must find that experiment again, also in a later release. So no hash here may ever change.
 
 `Planner` suits a study whose points the user gives. `chosen_points` has the variant for a study that

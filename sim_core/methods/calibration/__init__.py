@@ -1,1 +1,19 @@
-"""Fit parameters to data. These modules are mathematics alone: they neither run nor read a model."""
+"""Fit a model's parameters to data (`quorumlab calibrate`).
+
+The user gives a *prior* for each parameter, and a table of observations. The result is the *posterior*:
+draws of the parameters that say which values fit the data. With a *noise model* (`calibrate.noise`),
+each run has a likelihood. Without one, the model's own randomness is the noise, and runs count by how
+near they come to the data. A calibration is stored as one point whose replicates have drawn values, so
+the executors treat its runs like any others.
+
+1. `data` reads the observations. `rows` chooses the rows, `clock` and `calendars` find their times,
+   `times` turns these into steps, and `periods` tells levels from totals.
+2. `priors` checks the settings, and `method` asks for one run at the medians of the priors.
+3. `rounds` asks for the further rounds and checks their results, which `stored` reads from the ledger.
+4. `fit` translates between the user's keys and the arrays of `sampler`. Read `sampler` first for the
+   mathematics: it chooses the values of each round, and computes the posterior.
+5. The last round has fresh runs from the posterior, which show what the fit predicts.
+6. `result` sums up, `doubts` and `data_doubts` warn, and `findings`, `wording` and `charts` present it.
+
+For example, 2,000 runs are 1 run at the medians, 1,799 runs in the sampler's rounds, and 200 fresh runs.
+"""

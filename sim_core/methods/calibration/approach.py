@@ -1,7 +1,21 @@
 """Choose where the next round goes, when a noise model gives the likelihood.
 
-Three sources share a round. Tempering narrows all regions that fit, slowly and safely. A regression
-leads the best runs straight to the posterior. Once that is reached, its own draws describe it best.
+Precise data leave a posterior that covers a tiny part of the prior, and the rounds must find it with
+few runs. `next_mixture` shares a round among three sources:
+
+1. Tempering narrows all regions that fit, slowly and safely (`tempering`).
+2. A regression leads the best runs straight to the posterior (`gauss_newton`). It gets up to 60 % of
+   the round, and less the worse it explains the runs. Beside the best region, up to three *rivals* get
+   a regression of their own, so that a second peak is not lost.
+3. Once the likelihood can be used at half its power or more, the weighted points themselves describe
+   the posterior best, and get most of the rest. At its full power, they get the whole round.
+
+For example, a regression that explains 90 % of the variance in the only region gets 60 % of the round.
+One that explains under 50 % gets nothing. None of this can bias the result, because the weights of
+`proposals` undo whatever is chosen here.
+
+A *spread* is the size of the noise, such as a standard deviation. If the user has not given it, it is
+fitted as a further coordinate of the points.
 """
 
 from __future__ import annotations
@@ -20,9 +34,9 @@ from quorumlab.sim_core.methods.calibration.tempering import gently_tempered, te
 from quorumlab.sim_core.methods.calibration.weights import Array, Flags, Indices, resampled
 
 SHARE_OF_MOVED, SHARE_OF_REACHED = 0.6, 0.65
-"""Of a round, and of what the first leaves."""
+"""The regressions' share of a round, and the share of the rest that the weighted points get."""
 NEARLY_REACHED = 0.5
-"""A power of the likelihood."""
+"""From this power of the likelihood on, the posterior counts as nearly reached."""
 POOR_FIT, GOOD_FIT = 0.5, 0.85
 """Between these shares of the variance explained, a regression gets from none to all of its runs."""
 MAX_RIVALS, SHARE_OF_RIVALS, MAX_CANDIDATES = 3, 0.3, 1_500

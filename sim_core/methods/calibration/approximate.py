@@ -1,6 +1,18 @@
 """Approximate Bayesian computation: weigh points by how near their runs come to the data.
 
+Without a noise model, there is no likelihood. But the points whose random runs met the data exactly
+would be a sample of the posterior. No run does, so the nearest runs stand in for them.
 `gaps` are always simulated minus observed values, with a row for each run.
+
+1. `spread_gaps` adds columns for how much each series varies, and `scaled` makes all columns comparable.
+2. `distances_of` gives each run one distance from the data, and `Runs.nearest` keeps the nearest runs.
+3. Their points are spread too widely, because their runs only came near. `adjusted` regresses the
+   points on the gaps, and moves each point to where its gap would be 0. For example, if 10 more cases
+   go with a rate that is 0.01 higher, a run with 20 cases too many has its rate lowered by 0.02.
+4. `smoothed` turns the weighted points into distinct draws, and `among_failures` finds the draws that
+   have been moved to where the model fails.
+
+Steps 1 and 2 also steer each round. Steps 3 and 4 only make the final posterior.
 """
 
 from __future__ import annotations
@@ -56,6 +68,7 @@ def regression(points: Array, gaps: Array, weights: Array) -> Regression:
     x, data = x @ axes, (-centre / spread) @ axes
     shrink = 1 / (np.maximum(sizes, 0) + PENALTIES[:, None])
     products, distances = (x * weights[:, None]).T @ y, shrink @ (x**2).T
+    # Dividing a residual by one minus its leverage gives the error as if that run had been left out.
     left = np.maximum(1 - weights * (1 + distances), 1e-6)
     errors = np.array([(y - x @ (s[:, None] * products)) for s in shrink]) / left[:, :, None]
     best, columns = (weights @ errors**2).argmin(axis=0), np.arange(points.shape[1])
@@ -122,12 +135,12 @@ class Runs:
     points: Array
     gaps: Array
     log_weights: Array
-    """They make the points a sample of the prior."""
+    """These weights make the points a sample of the prior."""
     distances: Array
     choices: Array
     """For each run, a number for its values of the priors that are lists."""
     is_movable: Flags
-    """For each coordinate. A list has no order, so nothing lies between its values."""
+    """For each coordinate, whether it may be adjusted. Nothing lies between the values of a list."""
 
     def nearest(self, wanted: float) -> Array:
         """Return weights for the fewest nearest runs that are worth `wanted` draws; 0 for all others."""

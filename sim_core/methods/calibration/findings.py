@@ -38,7 +38,7 @@ class Estimate:
 
     @property
     def cells(self) -> tuple[str, str, str, str]:
-        """Its row in a table with `HEADS`."""
+        """The parameter's row in a table with `HEADS`."""
         name = f"{self.key} (noise)" if self.is_noise else short(self.key)
         if self.shares or self.mean is None or self.low is None or self.high is None:
             likeliest = sorted(self.shares.items(), key=lambda each: -each[1])
@@ -117,7 +117,7 @@ class Calibration:
 
     @property
     def heading(self) -> str:
-        """The question that it answers."""
+        """The question that the calibration answers."""
         return f"Which values fit {self.source}?"
 
     @property

@@ -2,6 +2,17 @@
 
 A regression stands in for the model. Each run then takes the steps of Gauss and Newton towards data
 with fresh noise, which spreads the runs like the posterior (Oliver, He and Reynolds 1996).
+
+1. `_regression` fits the gaps between runs and data as a quadratic function of the parameters. With
+   many parameters or few runs, the function is linear.
+2. `_Descent` starts 400 times from one of the runs. Each start gets its own noise on the data and its
+   own draw from the prior, and minimises the squared distance from both. For a linear model with
+   normal noise, such minima are exact draws from the posterior.
+3. Each start is held back by a damping of its own, because the regression is only known to hold near
+   the runs. So some starts stay close, and others go far.
+
+Taking these draws as the result would be wrong wherever the model is not smooth. As a proposal, a wrong
+prediction only costs runs.
 """
 
 from __future__ import annotations

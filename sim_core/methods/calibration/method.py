@@ -23,7 +23,7 @@ class CalibrationMethod(Method):
 
     traits = Traits(is_sample=False, n_trial_runs=N_TRIAL_RUNS)
     _rounds: Generator[Round, History, None] | None = None
-    """Holds the sampler, which takes long to bring up to date."""
+    """The generator holds the sampler, which takes long to bring up to date."""
 
     @classmethod
     def applies_to(cls, config: ExperimentConfig) -> bool:

@@ -1,4 +1,10 @@
-"""Levels, totals per period and running totals: which steps of a run an observation is compared with."""
+"""Levels, totals per period and running totals: which steps of a run an observation is compared with.
+
+Suppose that the model has daily steps, and a weekly table says 70. As a *level*, 70 is compared with
+the model's value at that one step. As a *total*, it is compared with the sum of seven steps. A wrong
+guess is a sevenfold error, so weekly counts are refused until `calibrate.series` says which they are.
+Of a *running total*, the rises from one value to the next are compared.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,20 @@
 """Adaptive multiple importance sampling (Cornuet, Marin, Mira and Robert 2012).
 
 Points are in normal scores, so that every prior is a standard normal distribution. Each round draws
-from a proposal of its own, and all points count as draws from the sum of all proposals.
+from a proposal of its own, and all points count as draws from the sum of all proposals. If round k has
+drawn n_k points from the density q_k, then every point x, of whichever round, has the weight
+
+    prior(x) / (n_1 q_1(x) + n_2 q_2(x) + ...)
+
+With these weights, the points are a sample of the prior. Multiplied by the likelihood, they are a sample
+of the posterior. For example, where the rounds have put ten times as many points as the prior would,
+each point counts a tenth.
+
+Dividing only by a point's own proposal would be valid too. But an early point that happened to land on
+the peak would then outweigh all the later points around it.
+
+The ledger stores each proposal, because fitting it again on another machine could give other draws than
+the stored runs have. So `draw` and `log_density` must keep reading a stored proposal in the same way.
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""The rounds of a calibration. Each is planned when the one before it has ended."""
+"""The rounds of a calibration. Each is planned when the one before it has ended.
+
+`rounds_of` is a generator because the `Fit` takes long to bring up to date, and so should live from one
+round to the next. A resumed command starts the generator anew. It then asks for the stored rounds
+again, finds their results in the ledger, and arrives where the earlier command stopped.
+
+Mistakes should cost few runs. So the data are checked against the very first run. If that cannot settle
+everything, a few runs of the first round are tried before the others. A quarantined run ends the
+calibration, because counting it as impossible would make the user's check a part of the prior.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,24 @@
-"""Choose the points of each round from the results so far, and turn all results into a posterior."""
+"""Choose the points of each round from the results so far, and turn all results into a posterior.
+
+Here a *point* is one value of each parameter, in *normal scores*: 0 is the median of the prior, and
+1.96 its 97.5 % quantile. So every prior is a standard normal distribution, without bounds.
+
+The method is importance sampling. A round draws its points from a *proposal*, a distribution that
+guesses where the posterior lies. Each point gets a weight that undoes the guess (`proposals`). So a bad
+guess only costs runs. A Markov chain would need its runs one after another, while all runs of a round
+can be simulated at once, and the runs of all rounds count.
+
+`ask` and `tell` alternate, and the first round draws from the prior. The rest depends on the noise:
+
+- With a noise model (`noise`), `approach` makes the next proposal. The posterior is the points,
+  weighted by their likelihood. If that leaves fewer than 100 effective draws, the likelihood is
+  weakened (`tempering`), and `Posterior.power` says so.
+- Without one, the next proposal is a `mixture` fitted to the runs that are nearest to the data. The
+  posterior is the nearest runs, adjusted by a regression (`approximate`).
+
+The sizes of the rounds do not depend on the budget, and each round has a random stream of its own. So a
+calibration that is extended from 2,000 to 4,000 runs equals one that had 4,000 from the start.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +75,7 @@ class Posterior:
     runs: Indices = field(default_factory=lambda: np.empty(0, dtype=np.intp))
     """With a likelihood, each draw is the point of a run. These are their numbers."""
     power: float = 1.0
-    """Of the likelihood. Below 1, there were too few runs to use the data fully."""
+    """The power of the likelihood. Below 1, there were too few runs to use the data fully."""
 
 
 class Sampler:

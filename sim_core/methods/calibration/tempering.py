@@ -1,4 +1,13 @@
-"""Weigh points by a likelihood, as far as they can carry it."""
+"""Weigh points by a likelihood, as far as they can carry it.
+
+In early rounds, the best run is often so much more likely than all others that it gets nearly all the
+weight. A proposal that is fitted to one point would collapse. *Tempering* raises the likelihood to a
+power between 0 and 1, which evens the weights out: 0 gives the prior, and 1 the posterior.
+
+For example, two runs whose log likelihoods differ by 20 have weights of 1 to 500 million. At the power
+0.05, these are 1 to 2.7. The power is chosen so that enough *effective draws* remain
+(`weights.effective_size`). It rises towards 1 as the rounds put more points near the peak.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +23,7 @@ SMALLEST_POWER = 1e-18
 def tempered(log_weights: Array, log_likelihoods: Array, wanted: float) -> tuple[Array, float]:
     """Return weights with the likelihood raised to a power, and that power.
 
-    It is the largest up to 1 that leaves `wanted` effective draws. Below 1, the data count for less
+    The power is the largest up to 1 that leaves `wanted` effective draws. Below 1, the data count for less
     than they should, so the result is too wide. At least one likelihood must be above 0.
     """
     log_weights, logs, wanted = _of_possible(log_weights, log_likelihoods, wanted)

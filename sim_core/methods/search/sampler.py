@@ -1,7 +1,18 @@
-"""Propose the next points to try, using only the previous trials as state.
+"""Propose the next points of a search, using only the previous trials as state.
 
-Each batch rebuilds an in-memory Optuna study from all trials in order. Its sampler, a
-tree-structured Parzen estimator, is seeded from the experiment's seed and the number of trials.
+A *row* has one value for each factor. By default, rows come from Optuna's tree-structured Parzen
+estimator (TPE). It splits the trials into the good ones and the rest, estimates a density of the
+factors for each group, and proposes values where the first density is high compared with the second.
+
+1. `propose` builds a new Optuna study in memory from all trials, in their order. Its sampler is seeded
+   from the experiment's seed and the number of trials.
+2. It asks that study for rows. With `constant_liar`, Optuna counts the rows that have no result yet
+   as bad ones, so the rows of one batch do not all go to the same place.
+3. It skips rows that were tried already or are no valid configuration. After `MAX_REPEATS` of those,
+   random untried rows fill the batch. If none is left, the batch is short, and the search ends.
+
+A study that lived as long as the search would be the obvious way. But the state of its random numbers
+would be lost in a kill, and the resumed search would choose other trials.
 """
 
 from __future__ import annotations

@@ -4,6 +4,11 @@ Without noise, these estimators equal SALib's (Saltelli et al. 2010; Morris 1991
 2007). Runs are noisy and use common random numbers across points, which biases products of
 replicate means. The bias is estimated from the replicates and subtracted. Intervals come from a
 percentile bootstrap over the design's independent draws, such as Morris trajectories.
+
+For example, the total index of a factor is half the mean squared difference between two points that
+differ only in that factor, divided by the variance between points. If the factor has no effect, the
+difference is pure noise, but its square is still above 0. So an uncorrected index makes every factor
+of a noisy model look important. With one replicate, the noise is unknown and cannot be subtracted.
 """
 
 from __future__ import annotations

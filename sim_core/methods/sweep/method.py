@@ -95,7 +95,7 @@ class SweepMethod(Method):
 
     @property
     def _has_outcomes(self) -> bool:
-        """Whether there is an answer, and the user has left it to us what it is about."""
+        """Whether an answer is wanted, and the user has left the choice of its outcomes to quorumlab."""
         return self.config.output.tables and Question.of(self.config).leaves_outcomes_open
 
     @property

@@ -1,10 +1,18 @@
-"""Sequential stopping rule for the number of replicates.
+"""Decide how many replicates each point gets under `experiment.until`.
 
-A point gets batches of `experiment.replicates` replicates until the 95 % interval of each metric is
-narrow enough, or while it can be the best (see `selection`). The rule only evaluates complete batches, so its decisions do not depend on
-interruptions or on the order in which runs finish.
+There are two rules. With a target width, a point gets further batches of replicates until the 95 %
+interval of each metric is narrow enough, or until it has the maximum. With `best`, a point gets them
+while it can still be the best one (`sim_core.analysis.selection`).
 
-Such rules tend to stop slightly early (Chow & Robbins 1965; Law & Kelton 1982). See docs/guides/compare.md.
+For example, take batches of 10, `half_width=0.5`, and a metric with a standard deviation of 1. The
+half-width is about 0.72 after 10 replicates and 0.47 after 20, so the point stops at 20.
+
+The rule starts from the first batch each time, and only looks at the replicates 0 to n - 1 once all of
+them have a result. Looking at whatever has finished would favour fast runs, and would make the decision
+depend on interruptions and on the order in which runs end.
+
+Such rules tend to stop slightly early, because a sample whose spread is small by chance stops first
+(Chow & Robbins 1965; Law & Kelton 1982). docs/guides/compare.md says what that means for users.
 """
 
 from __future__ import annotations
@@ -28,7 +36,10 @@ class Stop:
 
     replicates: int
     reached: bool
-    """Whether all intervals are narrow enough, or the point has won or lost. If not, the point hit `maximum` or is still running."""
+    """Whether all intervals are narrow enough, or the point has won or lost.
+
+    If not, the point has hit `maximum` or is still running.
+    """
     half_widths: dict[str, float | None]
     """Half-width of each metric's interval, or None with fewer than two values."""
 
