@@ -1,6 +1,6 @@
 """One of our modules as a child process: a worker, a helper, Prefect's server, MLflow or the link to Ray.
 
-This is the one place that decides how a child starts. If the command has a fork server, the child is
+This is the one place that decides how a child starts. If the driver has a fork server, the child is
 a fork of it, and has its imports. Otherwise it is a new interpreter. In both cases, the function
 `main` of the module runs, in a session of its own and with the environment that it is given.
 

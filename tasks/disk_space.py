@@ -86,7 +86,7 @@ def free_bytes(config: ExperimentConfig) -> int:
 
 
 def _n_checkpoints(config: ExperimentConfig, spec: RunSpec) -> int:
-    """Return how many a run is sure to keep. Each holds its tables again."""
+    """Return how many checkpoints a run is sure to keep. Each holds a copy of the run's tables."""
     if spec.times_checkpoints or getattr(config, "checkpoints", None) is False:
         return 0
     return min(2, math.ceil(spec.steps / spec.checkpoint_every))

@@ -1,14 +1,24 @@
-"""Forks of a command, from which its child processes start without importing anything again.
+"""Forks of the driver, from which its child processes start without importing anything again.
 
-The rule: a command imports the libraries that its processes share, and forks before it has a thread,
-an open database or any of the user's code. Such a fork is a *fork server*: it waits, and forks again
-whenever `ChildProcess` asks. For example, `quorumlab run` goes like this:
+A sweep starts workers, Prefect's server and several helpers. As new interpreters, each would spend
+seconds on importing the libraries that the driver has already. A fork has them at once. But a fork
+also inherits open databases, and locks that are held by threads which it does not have. The driver
+needs most children when it has both, for example to replace a dead worker.
 
+So the driver imports the shared libraries and forks *before* it has a thread, an open database or any
+of the user's code. Such a fork is a *fork server*: it waits, and forks again whenever `ChildProcess`
+asks. For example, `quorumlab run` goes like this (`flows.head_start`):
+
+    allow_forks()
     with importing_for_children():    # workers start from this server, and stay small
         import NumPy, pydantic and the worker's modules
     with importing_for_children():    # Prefect's server, MLflow and the helpers start from this one
         import SQLAlchemy, pandas and Prefect
     load the model, open the ledger, start threads
+
+Workers have a server of their own because a run's peak memory includes that of its worker. Python's
+`forkserver` would not help, because it starts a new interpreter, which imports everything again.
+A server ends with the driver, even after a kill: it watches a pipe, its *lifeline*, that the driver holds.
 
 Only the command `quorumlab` does this. A notebook, a script or Prefect's worker has run other code
 before, which a fork would inherit. There, and on a Mac, each child is a new interpreter.
@@ -87,7 +97,7 @@ def _keep_fork_server() -> None:
     ours, theirs = socket.socketpair(type=socket.SOCK_DGRAM)
     lifeline, held = os.pipe()
     for stream in (sys.stdout, sys.stderr):
-        stream.flush()
+        stream.flush()  # or the fork would hold a copy of what is still in the buffer
     gc.freeze()  # a collection in a fork would write to all shared pages, and so copy them
     if os.fork() == 0:
         _serve(theirs, lifeline)
@@ -101,7 +111,7 @@ def _serve(requests: socket.socket, lifeline: int) -> NoReturn:
     """Be a fork server, and then one of its children. Neither may return to the command's code."""
     exit_code = 1
     try:
-        os.setsid()  # Ctrl-C is for the command
+        os.setsid()  # Ctrl-C must reach only the driver
         _forget_the_command(keep={requests.fileno(), lifeline})
         order, files = serve_forks(requests, lifeline)
         os.close(lifeline)
@@ -120,8 +130,8 @@ def _forget_the_command(keep: set[int]) -> None:
     global _own_packages
     _own_packages = None
     _servers.clear()
-    # Objects of the command still know their descriptors. If these were closed, a new file could
-    # get the same number.
+    # Objects of the driver still know their descriptors. If these were closed, a new file could get
+    # the same number, and such an object could write to it. So they lead to the null device instead.
     nowhere = os.open(os.devnull, os.O_RDWR)
     for file in {int(path.name) for path in Path("/proc/self/fd").iterdir()} - keep - {nowhere}:
         if os.path.lexists(f"/proc/self/fd/{file}"):  # unless it was that of the listing
@@ -132,6 +142,7 @@ def _forget_the_command(keep: set[int]) -> None:
             signal.signal(number, signal.SIG_DFL)
     sys.stdout, sys.stderr = sys.__stdout__, sys.__stderr__
     sys.unraisablehook, threading.excepthook = sys.__unraisablehook__, threading.__excepthook__
+    # These are the defaults of Python, which the driver may have changed.
     sys.setswitchinterval(0.005)
     gc.set_threshold(700, 10, 10)
 

@@ -1,7 +1,7 @@
-"""Let a child process import a slow library and call it, while the command does something else.
+"""Let a child process import a slow library and call it, while the driver does something else.
 
 Great Expectations takes seconds to import, and vl-convert holds the interpreter's lock while it draws.
-In the command's own process, either would stall the scheduler, and then the answer. So:
+In the driver, either would stall the scheduler, and then the answer. So:
 
     DRAWING = PreparedPool(start_engine, most=4)
     DRAWING.start()                          # early: each helper calls `start_engine`

@@ -92,7 +92,7 @@ def _steps_in(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Any]:
 def _publish(
     session: Session, outcome: Outcome, made: GeneratedFiles, publisher: Messenger | None
 ) -> Published:
-    """Wait for the publisher. Without one, do its work here."""
+    """Wait for the publisher. If there is no publisher, do its work in this process."""
     listener, written = session.listener, Written(bool(made.new), describe_experiment(outcome))
     if publisher is not None:
         try:

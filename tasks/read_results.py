@@ -44,6 +44,7 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
+    # In a calibration, a failed run is a result too: its values are impossible.
     n_good = counts["finished"] + (0 if method.traits.is_sample else counts["failed"])
     all_have_results = n_good + counts["quarantined"] == len(states) and (
         experiment.state == State.FINISHED
@@ -83,7 +84,7 @@ def read_plain_results(
 ) -> Outcome:
     """Do what `read_results` does, for a user's own flow: the metrics of each run are a dictionary.
 
-    Such a flow may pass them to `json` or to pandas. Our own keep them in columns, which take less memory.
+    Such a flow may pass them to `json` or to pandas. quorumlab's flows keep them in columns, to save memory.
     """
     outcome = read_results(session, report, effort)
     records = outcome.results.records

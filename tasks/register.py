@@ -1,4 +1,10 @@
-"""The stage `register`: enter an experiment and its runs in the ledger."""
+"""The stage `register`: enter an experiment and its runs in the ledger.
+
+`flows.launch` has judged the experiment's name already, but without a lock. So `register` first waits
+for its turn, and then asks `use_of_name` again. Before it changes an experiment that has ended, it has
+the ledger keep that state, so that a failed extension can be taken back (`flows.failed_extension`).
+`write_plan` also enters each later round of a study.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +94,7 @@ def _await_turn(session: Session) -> None:
 
 
 def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
-    """Keep what an ended experiment says. A failed extension does not replace the result before it."""
+    """Keep the result of an ended experiment. A failed extension does not replace the result before it."""
     ledger, detail = session.ledger, existing.config.get("ledger", {}).get("detail")
     if existing.state == State.FAILED and (earlier := earlier_experiment(ledger, plan.name)):
         is_retry = (existing.key, detail) == (plan.key, session.config.ledger.detail)
@@ -108,13 +114,14 @@ def write_plan(
 ) -> None:
     """Write an experiment and its runs to the ledger.
 
-    `began` is the start of one that it replaces. `memory` is that of a `Round`.
+    `began` is the start of the experiment that this one replaces. `memory` is that of a `Round`.
     """
     now, config = time.time(), session.config
     points = [
         {"label": point.label, "settings": point.settings, "values": values}
         for point, values in zip(plan.points, plan.values, strict=True)
     ]
+    # A method's memory is stored as further fields of the first point, see `memory_of`.
     points[0] |= {**(memory_of(existing) if existing else {}), **(memory or {})}
     has_grown = existing is not None and existing.key != plan.key
     experiment = Experiment(

@@ -1,4 +1,19 @@
-"""The stage `simulate`: execute the runs without a result, in batches, a bounded number at once."""
+"""The stage `simulate`: execute the runs without a result, in batches, a bounded number at once.
+
+`execution.rounds` yields one plan for each round of the study; a sweep has only one. For each round:
+
+1. `announce_round` asks the ledger which runs still lack a result. The executor starts only when the
+   first such run is found, so a command that can reuse everything starts no worker.
+2. A `Schedule` cuts the missing runs into *batches*. A batch is the work that one worker gets at once.
+3. `_Dispatcher._dispatch` submits batches until the allowed number is *in flight*, waits for one to
+   end, and submits the next. `Room` keeps the runs within the CPUs and the memory, and `Adaptation`
+   adapts the numbers to the machine.
+4. Each batch passes its results to the `LedgerWriter` (`execution.simulate_batch`).
+
+Batches are cut as workers become free, and not all in advance, because their size depends on how long
+the runs turn out to take. Runs can also join the schedule late: a batch may hand runs back, a run may
+wait for a shared warm-up, and another command may give up runs that both experiments have.
+"""
 
 from __future__ import annotations
 

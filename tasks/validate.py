@@ -75,7 +75,7 @@ def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:
-    """Return whether it evaluates the ledger's rules. `orchestrator=none` does without, for a quick start."""
+    """Return whether that library evaluates the ledger's rules. `orchestrator=none` skips it, to start quickly."""
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 
 
@@ -106,7 +106,7 @@ def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
     tenths_shown = -1
 
     def show_progress(n_done: int) -> None:
-        """Say it once for each tenth, since a log file gets a line each time."""
+        """Show the progress once for each tenth, since a log file gets a line each time."""
         nonlocal tenths_shown
         if n_done < len(rows) and 10 * n_done // len(rows) > tenths_shown:
             tenths_shown = 10 * n_done // len(rows)

@@ -1,4 +1,16 @@
-"""The one loop of every study: execute a round, check its runs, and ask the method for the next."""
+"""The one loop of every study: execute a round, check its runs, and ask the method for the next.
+
+A sweep has one round. A search, a calibration or a stopping rule has many, and its `Method` chooses
+each from the results so far. `rounds` yields a plan, the stage `simulate` executes it, and then:
+
+1. If results steer the study, runs that fail the user's checks are quarantined now. Waiting for the
+   stage `validate` would let invalid values decide on the next round.
+2. The method gets a fresh `History` from the ledger, and returns the next `Round`.
+3. If that round adds a run, `next_round` enters it in the ledger before anything is simulated.
+
+A resumed command goes through the same loop. The runs of its stored rounds have results, so they are
+not simulated again.
+"""
 
 from __future__ import annotations
 
@@ -96,13 +108,14 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
     ledger, name = session.ledger, session.name
     try:
         asked = method.next_round(so_far)
-    except (ConfigurationError, RunFailed):  # to resume it would not help
+    except (ConfigurationError, RunFailed):  # resuming would only meet the same error
         ledger.set_experiment(name, was=State.RUNNING, state=State.FAILED)
         raise
     if asked is None or not so_far.lacks(asked):
         return None
     plan = planner_of(session.config).plan(asked)
     if plan.replicates is not None:
+        # Stored runs of these replicates may have other drawn values. The new runs replace them.
         wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)
         release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
@@ -111,7 +124,7 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
 
 
 def _expect_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
-    """Only results show which metrics a user's model has."""
+    """Check the metrics in the settings now, since only results show which ones a user's model has."""
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         if metrics:
             kept = _kept_meanings(session, so_far.records, asked_before)

@@ -43,7 +43,7 @@ def predecessors(session: Session) -> list[Experiment]:
 
 
 def _of_this_command(session: Session) -> list[Experiment]:
-    """Return the experiments that had its name or, without one, its command. The latest is first.
+    """Return the experiments with the session's name or, if that is generated, its command; latest first.
 
     A new command follows the model's last experiment, if the model was edited since.
     """

@@ -1,6 +1,13 @@
-"""Keep a command without a name from judging an earlier experiment anew.
+"""Keep a command without a name from changing the results of an earlier experiment.
 
-A generated name follows from the runs alone. Two commands can share it, and differ in their results.
+A generated name is the title and a hash of the runs, so a repeated command finds its experiment again.
+But two commands can have the same runs and other results: other checks quarantine other runs, and
+other costs give other numbers. Those settings are called the *judgement* here.
+
+For example, a sweep is stored as `shop-3fa94c01`, and the user repeats it with a strict expectation.
+Under the usual name, that could turn the finished experiment into a failed one. So `name_apart` gives
+the second command a name whose hash covers the judgement too. Its runs are still reused. The usual name
+cannot simply cover the judgement, because it must stay the name that earlier releases have given.
 """
 
 from __future__ import annotations

@@ -1,4 +1,21 @@
-"""Rules for reusing an experiment's name: it may be repeated or extended, but not changed."""
+"""The rules for reusing an experiment's name: it may be repeated or extended, but not changed.
+
+`Growth` compares the first plan of a command with the stored experiment of that name. It looks for
+*conflicts*, in this order, and reports the first sort that it finds:
+
+1. Inputs that no study may change: the model's code and data, the seeds and the uncertain inputs.
+2. Settings that have steered the choice of runs. The kind of study knows these (`Continuation`).
+3. Fewer steps than are stored.
+4. Stored points that the new plan lacks. Points are matched by their settings, and not by their labels.
+
+Equal keys mean equal runs, so only the second sort is possible then. For example, a stored sweep over
+`tills=1,2` can grow to `tills=1,2,3`. But `tills=2,3` is a conflict, because its answer would silently
+lose a point.
+
+`check` refuses a conflict. `why_start_over` names the cases in which the stored experiment makes way
+instead: today's code cannot add to its runs, the user has set `experiment.keep_old`, the experiment has
+failed, or the kind of study allows it. The old results are kept in all these cases (`start_over`).
+"""
 
 from __future__ import annotations
 
@@ -50,6 +67,7 @@ class Growth:
     def plan(self) -> Plan:
         """The plan, with the points and replicates that the stored rounds have added."""
         plan = self._first
+        # A plan with `replicates` holds one round of drawn values. Its method asks for the others again.
         if not self._is_adaptive or plan.replicates or self._other_steering:
             return plan
         return self._rules.continued(plan, *self._stored, each_run(self._ledger, plan.name))
@@ -117,7 +135,7 @@ class Growth:
 
     @cached_property
     def _other_steering(self) -> list[str]:
-        """Why the method would not have chosen the stored runs."""
+        """The reasons why today's settings would not have led the method to the stored runs."""
         rules, before = self._rules, continuation_of(self._stored[0])
         return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
 

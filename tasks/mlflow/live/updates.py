@@ -1,4 +1,12 @@
-"""The driver's part of live updates: it notes which runs change, and a thread passes that on."""
+"""The driver's part of live updates: it notes which runs change, and a thread passes that on.
+
+The driver must not wait for MLflow while it schedules runs. So `_Changes` only collects the keys of
+runs, and every ten seconds a thread sends them to a child process, the `Messenger`, which talks to
+MLflow. The same child publishes the final results, since it has imported MLflow by then.
+
+A *reminder* is a file in the workspace that stands for live runs which MLflow still shows as running.
+If the driver is killed, a later command finds the reminder and ends those runs (`ending_left_runs`).
+"""
 
 from __future__ import annotations
 
@@ -20,7 +28,7 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session
 EVERY_SECONDS = 10.0
 """Time before the first update, and between two updates."""
 MANY_POINTS = 20
-"""From so many on, even a publisher that must import everything saves more time than its start takes."""
+"""From this many points on, a publisher saves time even if it must import everything first."""
 INTERRUPTED_SECONDS = 1.0
 """Replaces `END_SECONDS` after Ctrl-C."""
 
@@ -31,7 +39,7 @@ class _Changes:
     def __init__(self, listener: ProgressListener) -> None:
         self._listener, self._keys = listener, deque[str]()
         self._n_replicates: dict[int, int] | None = None
-        """Of each point, in the plan of the last round."""
+        """The number of each point's replicates in the plan of the last round."""
         self.n_planned = self.n_points = 0
         self.has_simulated = False
 
@@ -145,7 +153,7 @@ class LiveUpdates:
             self._note(f"live updates in MLflow have stopped: {error}. The experiment goes on")
 
     def _note(self, text: str) -> None:
-        """Say it without a warning. The publication gives that, if MLflow is still away then."""
+        """Show only a note. The final publication warns if MLflow is still away then."""
         if not self._stopped.is_set():
             self._session.note(text)
 
