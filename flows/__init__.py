@@ -1,1 +1,26 @@
-"""Entry points: Prefect flows, configuration, the command line and the Python API."""
+"""The entry points of quorumlab, and the way that a command takes from them to its results.
+
+A *study* is the settings of an experiment. A *point* is one combination of values, and a *run* is one
+replicate of one point. The *ledger* is the database of a workspace, which holds all runs. The *driver*
+is the process of the command: it plans the runs and writes the ledger, while *workers* simulate.
+
+A study can enter in four ways: `cli` (the command line), `python` (scripts and notebooks), `deployed`
+(Prefect's forms and schedules) and `slurm` (jobs). This is the way of
+`quorumlab run -m --model shop.py:run parameters.tills=1,2,3`:
+
+1. `cli.experiments` reads the arguments, and `head_start` starts the slow child processes early.
+2. `config.compose` makes a validated configuration with three points. To learn which parameters
+   exist, it already freezes the user's project and tries the model.
+3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if that
+   name exists. Nothing is written to the workspace up to here.
+4. `launch.launch_study` starts Prefect's server, and `flow_run` wraps the rest in a flow run. With
+   `orchestrator=none`, this step is left out. With `executor=slurm`, a job is submitted instead.
+5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.
+6. `terminal` shows the progress and the answer, and `clean_up` removes what is no longer needed.
+
+`quorumlab resume` replaces step 2 by `stored_settings`, which reads the study from the ledger.
+`failed_extension` and `lost_tables` repair a stored experiment, and `stored_plan` rebuilds its plan.
+
+The other packages are commands with a purpose of their own: `archive` packs a study into one file,
+`speed` times a model, and `services` keeps Prefect, MLflow and the dashboard running.
+"""

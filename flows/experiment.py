@@ -1,6 +1,26 @@
-"""An experiment from its points to its results. Each stage is a module of `tasks`.
+"""An experiment from its plan to its results. Each stage is a module of `tasks`.
 
-`run_experiment` needs the model. `report_experiment` needs the ledger alone.
+`run_named` goes through these stages. Only the first three need the model:
+
+    plan           hands on the plan that `flows.launch` has made
+    register       takes the experiment's lock, and enters its runs in the ledger
+    simulate       executes the runs without a result, round by round
+    validate       checks the stored runs, and quarantines those that fail a check
+    read_results   reads the runs, and records whether the experiment has finished
+    compare        asks the study's `Method` what the runs show
+    write_results  writes the tables, the charts and the report
+    publish        sends the results to MLflow
+
+`report_experiment` begins at `validate`. It needs the ledger alone, so `quorumlab resume NAME` can
+show a finished experiment whose model is gone.
+
+Every stage is called through `Orchestrator.run`. The plain orchestrator only calls the function, and
+that of `flows.flow_run` makes a Prefect task of it. So the order of the stages is written once, and
+holds with and without Prefect.
+
+A failed run does not stop the stages. The results that exist are written and published, and
+`RunFailed` is raised at the very end. If an extension fails in runs that had a result before, the
+experiment gets its earlier result back, and the extension is reported under another name.
 """
 
 from __future__ import annotations
@@ -88,7 +108,7 @@ def run_named(
         session = replace(opened, as_submitted=named.as_submitted)
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
-        before = predecessors(session)
+        before = predecessors(session)  # after `register`, this experiment would be the latest
         plan = stages.run(register, session, plan)
         session.listener.registered(session)
         restore_lost_tables(session)
@@ -135,7 +155,7 @@ def _report(
     results = stages.run(read_results, session, validation, effort)
     compared = stages.run(compare_points, session, results)
     compare_with_old(session, compared, before)
-    session.listener.compared(compared)
+    session.listener.compared(compared)  # the user gets the answer before charts and MLflow
     if publisher := live.publisher if live else None:
         publish_ahead(session, compared, publisher)
     files = stages.run(write_results, session, compared, validation)

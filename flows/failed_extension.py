@@ -1,4 +1,17 @@
-"""Get back the result that an experiment had before a failed extension."""
+"""Get back the result that an experiment had before a failed extension.
+
+An *extension* adds points, replicates or steps to a stored experiment under the same name. That must
+not cost the user the result that the experiment had, so the stage `register` first has the ledger
+keep the earlier state (`sim_core.ledger.extensions`). There are three ways back:
+
+- Runs that had a result fail in their further steps. `flows.experiment` then restores the experiment
+  at once, keeps the extension under another name, and raises `ExtensionFailed`.
+- The user gives `resume` the earlier sizes, and `take_back` restores the experiment. For example,
+  `quorumlab resume tills experiment.replicates=5` drops an unfinished extension from 5 to 50.
+- The user runs the earlier command again, which `tasks.history.name_use` recognises.
+
+`way_back` words the advice that leads to the last two.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""Run an experiment in Prefect: stages and batches are tasks, progress and results artifacts."""
+"""Run an experiment in Prefect: stages and batches are tasks, and progress and results are artifacts.
+
+Prefect shows the work, but the ledger alone knows what has been done. So the flow stores no result in
+Prefect, and its parameters are only a record for the reader of its page. The real arguments stay in
+this process, in a `FlowWork`.
+
+`run_named_as_flow` starts a flow run, in which `run_in_flow` calls `flows.experiment` with a
+`PrefectOrchestrator`. If Prefect's server stops in the middle of an experiment, the runs go on.
+Prefect then raises an error of its own when the flow ends. `FlowWork` remembers how the work itself
+has ended, so the user gets that outcome and only a warning about the server.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
 """What the command `quorumlab` imports and starts before it loads a user's model.
 
 A sweep needs Prefect's server, Great Expectations, MLflow, a drawing engine and its workers. They share
-most of their libraries, so the command imports those once, and all are forks: see `tasks.fork_servers`.
-The two that take longest to import their own code begin at once, while the model is loaded and tried.
+most of their libraries, so the driver imports those once, and all are forks: see `tasks.fork_servers`.
+Prefect's server and Great Expectations take longest to import their own code. So they begin at once,
+while the model is loaded and tried.
 Nothing here writes to the workspace, because the settings have not been checked yet.
 
 The functions import late on purpose: the order of their imports decides what each fork inherits.
@@ -58,7 +59,7 @@ def start_services(values: Mapping[str, Any]) -> None:
         with importing_for_children():
             _import((*OF_HELPERS, "prefect.flow_engine"))
     build_server(workspace)
-    has_own_checks = _setting(values, "validation", "expectations")  # the command applies those
+    has_own_checks = _setting(values, "validation", "expectations")  # the driver applies those
     if _setting(values, "validation", "mode") != "off" and not has_own_checks:
         VALIDATOR.start()
 

@@ -1,17 +1,20 @@
 """The way from a composed study to its results, which every entry point takes.
 
-The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps,
-and through each of them once:
+The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps:
 
 1. *Compose* (`flows.config.compose`): Hydra merges the settings, and a sweep becomes points.
 2. *Bind* (`Preparation.complete`, within composing): the model's project is frozen and the model is
    tried, because its parameters and their defaults are part of the settings.
 3. *Plan* (`prepare`): the points become runs. Their keys give the experiment's key.
 4. *Name* (`prepare`): the experiment gets its name, and the stored experiment of that name decides
-   whether it is new, goes on, or starts over. The stage `register` confirms that under the lock.
+   whether the new one continues it or starts over. The stage `register` confirms that under the lock.
 5. *Run* (`launch_study` for a terminal, `flows.deployed` within a flow run): see `flows.experiment`.
 
 Until step 5, nothing is written to the workspace. So a mistake costs seconds, and leaves nothing behind.
+
+For example, a user repeats a command whose runs all have results. Step 4 finds the stored experiment
+and marks the plan as complete, so the checks that only new runs need are skipped. Step 5 then finds
+nothing to simulate, starts no executor, and shows the answer from the ledger.
 """
 
 from __future__ import annotations
@@ -68,7 +71,7 @@ KEEP_OLD = "Keep it under a dated name, and run again?"
 Naming = Callable[[ExperimentConfig, Plan], str | None]
 """Returns the name of a planned experiment, or None to keep the plan's."""
 _said: set[str] = set()
-"""Warnings that a program gets only at its first experiment."""
+"""Warnings that were shown already. A program that runs many experiments gets each only once."""
 
 
 def prepare(
@@ -80,7 +83,7 @@ def prepare(
 ) -> NamedPlan:
     """Plan and name an experiment, and check all that can be checked before anything is written.
 
-    If it `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
+    With `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
@@ -122,7 +125,7 @@ def _has_all_results(named: NamedPlan) -> bool:
     if use is None or use.existing is None or use.way != Way.SAME:
         return False
     if use.existing.state not in ENDED and method_of(named.config).traits.is_adaptive:
-        return False  # it may go on with a further round
+        return False  # the method may ask for a further round
     with opened(named.config.workspace) as (_, ledger):
         if count_runs(ledger, plan.name, HAS_RESULT) < (plan.n_in_all or len(plan.runs)):
             return False
@@ -144,14 +147,14 @@ def launch_study(
 ) -> tuple[str, RunFailed | None]:
     """Run a study of any kind. Return the name that its results have, and the error if runs failed.
 
-    Unless it `waits`, it returns as soon as SLURM has taken a job. For `as_submitted`, see `Session`.
+    Without `waits`, return as soon as SLURM has taken a job. For `as_submitted`, see `Session`.
 
     Raises:
         UserError: before anything is started or written.
     """
     start_services(config.model_dump(include={*DECISIVE}))
     with TemporaryFolder() as tables:
-        os.environ[TABLES_FOLDER] = str(tables)  # workers inherit it
+        os.environ[TABLES_FOLDER] = str(tables)  # workers inherit the variable
         with accepting_snapshot() if is_for_slurm(config) else nullcontext():
             named = prepare(config, points, may_ask=may_ask)
             job = submit(named.config, named.points, named.plan) if is_for_slurm(config) else None

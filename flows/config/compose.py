@@ -1,4 +1,17 @@
-"""Compose a validated configuration and its points from overrides."""
+"""Compose a validated configuration and its points from overrides. The package's docstring has the order.
+
+The overrides that all combinations of a sweep share give the *base* configuration. Each combination is
+then composed as a whole, and its point keeps only the sections that differ from the base. Changing
+single values of the base would not do: an override may choose another file of a group, and
+interpolations may depend on it.
+
+Points multiply. For example, `-m parameters.tills=1,2` and a study with the points `calm` and `busy`
+give `calm_tills-1`, `busy_tills-1`, `calm_tills-2` and `busy_tills-2`. A design then adds its rows to
+each of these, which are called *scenarios* here.
+
+`load_values` freezes the user's project and tries the model, so the functions here may take seconds
+and raise the model's errors. The planning cache lets all points share one frozen version.
+"""
 
 from __future__ import annotations
 
@@ -96,6 +109,7 @@ def compose_experiment(
             raise IsOptimisation(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
+        # Composing each point takes time, so a sweep that is too large is refused first.
         planner_of(config).check_run_limit(len(sweeps) * max(1, len(study)))
         found = _points(config, config_name, common, sweeps, study)
         _warn_of_replaced(overrides, study)

@@ -1,4 +1,16 @@
-"""Keep the interpolations that must follow values which are set after Hydra has composed."""
+"""Keep the interpolations that must follow values which are set after Hydra has composed.
+
+Hydra resolves an interpolation once. But a design, a search or a draw sets its values later, without
+Hydra. For example, with `parameters.staff=${parameters.tills}`, a run that draws 3 tills must also get
+a staff of 3, and not the number that Hydra saw.
+
+1. `interpolations_in` adds the texts of the model's interpolations to its settings, in the field
+   `interpolations`, with the values outside the model's sections that they refer to.
+2. `sim_core.runs.derived` applies those texts whenever a value is set. It can only follow plain
+   references, and `why_composed` says why a key needs Hydra instead.
+3. `with_needed_interpolations` finally drops the texts that follow no drawn or searched key. The field
+   is part of the run keys, so a value must give the same key whether it was typed or interpolated.
+"""
 
 from __future__ import annotations
 

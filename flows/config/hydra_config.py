@@ -1,4 +1,19 @@
-"""Compose `conf/`, plug-ins and overrides into plain values with Hydra."""
+"""Compose `conf/`, plug-ins and overrides into plain values with Hydra.
+
+Hydra keeps its state in globals, so everything here happens within `initialized`, which afterwards
+gives a calling program its own Hydra back. Then there are two steps:
+
+1. `unresolved` merges the files and the overrides. Interpolations such as `${parameters.tills}` are
+   still text, so that other modules can see which values depend on which.
+2. `composed` resolves the interpolations, after checking that they read no variable of the
+   environment and do not grow too large.
+
+Hydra needs about a fifth of a second for one composition, which would be minutes for a sweep of a
+thousand points. So `unresolved` has Hydra merge only the overrides that may change the structure,
+caches that result, and sets *plain* overrides on a copy. For example, the points of
+`model=external parameters.tills=1,2,3` share the one composition of `model=external`. If the shortcut
+could give another result, as when a key is set twice, Hydra gets all overrides.
+"""
 
 from __future__ import annotations
 
@@ -118,9 +133,8 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
         return composition.values
     # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
     values = _replaced(composition.values, "${hydra:", "${hydra.")
-    points = {
-        key: values.pop(key) for key in ("points",) if key in values
-    }  # resolved in each point
+    # The overrides of a study's points are resolved later, in each point.
+    points = {key: values.pop(key) for key in ("points",) if key in values}
     refuse_large_interpolations(values)
     own = values.pop("hydra", {}).get("job", {})
     settings = composition.hydra if any("${hydra" in text for text in texts.values()) else {}

@@ -1,4 +1,8 @@
-"""Measure what interpolations stand for, before OmegaConf resolves them."""
+"""Measure what interpolations stand for, before OmegaConf resolves them.
+
+A few lines that each refer several times to the line before resolve to gigabytes. OmegaConf has no
+limit for that, so the size is added up from the references alone, without building any value.
+"""
 
 from __future__ import annotations
 

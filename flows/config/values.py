@@ -1,4 +1,9 @@
-"""The values of one configuration, from what Hydra has composed."""
+"""The values of one configuration, from what Hydra has composed.
+
+`read_values` returns what the files and overrides say, with old keys translated and the user's own
+variables removed. It starts no model. `load_values` then has the model complete those values, and this
+is the place where a user's project is frozen and the model is tried.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +54,7 @@ def load_values(
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # for forms
     note_policies(word for own in study.values() for word in own)
+    # For a user's model, this freezes the project, reads the ledger and tries the model.
     values = Preparation.of(load_model(values["model"])).complete(values)
     resolve = partial(composed, config_name, overrides)
     texts = unresolved(config_name, overrides).values
@@ -88,6 +94,7 @@ def read_values(
             section["name"] = str(section["name"])
         if section.get("seeds") is not None and not _asks_for_replicates(overrides):
             section.pop("replicates", None)  # the schema counts the seeds
+    # Hydra reads a label or a name such as 2024 as a number.
     section = values.get("comparison")
     if isinstance(section, dict) and type(section.get("baseline")) in (int, float):
         section["baseline"] = str(section["baseline"])
@@ -133,9 +140,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
         _drop_variable_named_intervention(values, config_name, overrides)
     for key in [key for key in values if key not in known]:
         texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
-        if key == "hydra" or re.search(
-            rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts
-        ):  # `check_variables` says that this model does not get them
+        if key == "hydra" or re.search(rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts):
+            # If `hydra` has variables that this model does not get, `check_variables` says so.
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
             raise ConfigurationError(

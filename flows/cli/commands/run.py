@@ -1,4 +1,13 @@
-"""The commands `run` and `resume`, and what `optimise` and `calibrate` share with them."""
+"""The commands `run` and `resume`, and what `optimise` and `calibrate` share with them.
+
+`run` passes a composed study to `flows.launch`. `resume` has no command to compose, so it takes the
+settings from the ledger:
+
+1. If SLURM still has the experiment, the job is shown, or submitted again.
+2. If the given keys are the sizes from before an unfinished extension, that extension is taken back.
+3. If nothing is left to simulate, the results are reported. The model is not needed for that.
+4. Otherwise, the stored study gets the given keys (`extend`), and is launched like a new command.
+"""
 
 from __future__ import annotations
 
