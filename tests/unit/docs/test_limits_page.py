@@ -42,51 +42,55 @@ def test_page_has_the_limits_of_the_code() -> None:
             int(number.replace(",", "")) * UNITS[unit]
             for number, unit in re.findall(r"(\d[\d,]*)( [KMG]iB)?", rest)
         ]
-        for what, rest in re.findall(r"(?m)^\| (.+?) \|(.+)$", page)[1:]
+        for what, rest in re.findall(r"(?m)^\| (.+?) \|(.+)$", page)
+        if what != "What"  # the heading of each table
     }
     assert stated == {
-        "YAML file": [yaml_limits.MAX_BYTES, yaml_limits.MAX_VALUES, yaml_limits.MAX_DEPTH],
-        "Override": [overrides.MAX_CHARACTERS, overrides.MAX_NESTING],
-        "Sweep": [sweeps.MAX_COMBINATIONS],
-        "Design": [designs.MAX_ROWS],
-        "Calibration": [
+        "A YAML file": [yaml_limits.MAX_BYTES, yaml_limits.MAX_VALUES, yaml_limits.MAX_DEPTH],
+        "An override": [overrides.MAX_CHARACTERS, overrides.MAX_NESTING],
+        "A sweep": [sweeps.MAX_COMBINATIONS],
+        "A design": [designs.MAX_ROWS],
+        "A calibration": [
             CalibrateConfig.model_json_schema()["properties"]["factors"]["maxProperties"],
             MAX_OBSERVATIONS,
         ],
-        "Table of observations (`calibrate.data`)": [MAX_TABLE_ROWS, sizes.MAX_UNPACKED_BYTES],
-        "Table of scenarios (`design.path`)": [LimitsConfig().max_runs, sizes.MAX_UNPACKED_BYTES],
-        "Table of draws (`uncertainty.table`)": [
+        "A table of observations (`calibrate.data`)": [MAX_TABLE_ROWS, sizes.MAX_UNPACKED_BYTES],
+        "A table of scenarios (`design.path`)": [LimitsConfig().max_runs, sizes.MAX_UNPACKED_BYTES],
+        "A table of draws (`uncertainty.table`)": [
             MAX_TABLE_ROWS,
             sizes.MAX_UNPACKED_BYTES,
             MAX_TABLE_CHARACTERS,
         ],
-        "Archive, unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
-        "Experiment": [LimitsConfig().max_runs],
-        "Points in MLflow": [content.MAX_POINTS],
-        "Run": [run_row.MAX_STEPS],
-        "Built-in model": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],
-        "Its time per run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],
-        "Its memory": [dry_run.MAX_SMALL_NODES],
-        "Its traffic table": [TableTraffic().max_mb],
-        "Your model's printed output": [text.MAX_BYTES, MAX_PRINTED_BYTES],
-        "Files that a failed run has written": [
+        "An archive, when unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
+        "An experiment": [LimitsConfig().max_runs],
+        "The points of an experiment in MLflow": [content.MAX_POINTS],
+        "A run": [run_row.MAX_STEPS],
+        "A network": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],
+        "The time of a network's run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],
+        "The memory of the networks that run at once": [dry_run.MAX_SMALL_NODES],
+        "A table of traffic": [TableTraffic().max_mb],
+        "What a run prints": [text.MAX_BYTES, MAX_PRINTED_BYTES],
+        "The files that a failed run has written": [
             outputs.MAX_SMALL_BYTES,
             MAX_PRINTED_BYTES,
             MAX_ENDS,
         ],
-        "Its `collect.file`": [text.MAX_BYTES],
-        "Its result": [report.MAX_DEPTH, report.MAX_NESTED, report.MAX_SERIES],
-        "Its outputs kept in the workspace": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
-        "Each worker's copy of its project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
-        "Its tables": [kept_tables.MAX_TABLES, kept_tables.MAX_BYTES * 3 // 4],
-        "Its checkpoint": [state_file.MAX_BYTES],
-        "One answer of its process": [protocol.MAX_LINE_BYTES],
-        "Its project": [fingerprints.MAX_FILES, freeze.MAX_PROJECT_BYTES],
-        "Its files copied to the workspace": [
+        "The file that `collect.file` names": [text.MAX_BYTES],
+        "The result that a run returns": [report.MAX_DEPTH, report.MAX_NESTED, report.MAX_SERIES],
+        "The outputs that the workspace keeps": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
+        "Each worker's private copy of the project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
+        "The tables of a run": [kept_tables.MAX_TABLES, kept_tables.MAX_BYTES * 3 // 4],
+        "A checkpoint": [state_file.MAX_BYTES],
+        "One message from the model's process to quorumlab": [protocol.MAX_LINE_BYTES],
+        "The project, for a version of all its files": [
+            fingerprints.MAX_FILES,
+            freeze.MAX_PROJECT_BYTES,
+        ],
+        "The files that a version copies to the workspace": [
             fingerprints.MAX_COPIED_BYTES,
             freeze.MAX_COPIED_IN_ALL,
         ],
-        "Table for `compare`, or of observations, scenarios or draws": [
+        "Any of these tables, or a table for `compare`": [
             sizes.MAX_UNPACKED_BYTES,
             formats.MAX_DEPTH,
             cells.MAX_ABSENT_CELLS,
