@@ -49,7 +49,9 @@ def test_pages_name_no_folder_of_one_machine() -> None:
 def test_contents_list_each_page_once() -> None:
     docs = ROOT / "docs"
     listed = [target for target, _ in targets_of(docs / "index.md") if target != README]
-    pages = {*docs.rglob("*.md")} - {docs / "index.md", docs / "decisions" / "README.md"}
+    # The contents are those of the users' manual. CONTRIBUTING.md leads to the other pages.
+    for_contributors = {*docs.glob("contributors/*.md"), docs / "decisions" / "README.md"}
+    pages = {*docs.rglob("*.md")} - {docs / "index.md"} - for_contributors
     assert sorted(listed) == sorted([*pages, DEPLOYMENT])
 
 
