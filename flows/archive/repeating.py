@@ -6,7 +6,6 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
-from enum import IntEnum
 from itertools import groupby
 
 import numpy as np
@@ -20,33 +19,29 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import RunError
-from quorumlab.sim_core.runs.records.checks import differing_tables
-from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.same_run import (
+    Agreement,
+    Part,
+    RunComparison,
+    RunContent,
+    Tolerance,
+    compare_contents,
+)
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor
 
 SAMPLE, RUNS_IN_BATCH = 20, 25
-RELATIVE, OF_LARGEST = 1e-6, 1e-12
-"""Numbers count as equal within rounding if they differ by this share of themselves, or of their series'
-largest value."""
-
-
-class Agreement(IntEnum):
-    """How a repeated run compares with the stored one. Worse is greater."""
-
-    IDENTICAL = 0
-    EQUAL_WITHIN_ROUNDING = 1
-    DIFFERENT = 2
-
-    def __str__(self) -> str:
-        return self.name.lower().replace("_", " ")
+ROUNDING = Tolerance(relative=1e-6, of_largest=1e-12)
+"""The manual promises one part in a million. Another processor or library may round in another way."""
+OTHER_STEPS = (
+    "same results, but other steps. Only their hash is compared, so they may differ by more"
+)
 
 
 @dataclass
@@ -138,80 +133,59 @@ def _runnable(spec: RunSpec, frozen: dict[str, str], libraries: list[str]) -> Mo
 def _compared(
     ledger: Ledger, executor: Executor, batch: Sequence[tuple[RunSpec, RunRow]]
 ) -> Iterator[tuple[Agreement, RunRow, str]]:
+    """Execute a batch, and yield how each of its runs agrees with the stored one."""
     rows = {row.run_key: row for _, row in batch}
     series: dict[str, dict[str, list[float]]] = {key: {} for key in rows}
     has_series = OwnEntries.of(batch[0][0].model).has_series
     for item in executor.execute([(spec, None) for spec, _ in batch]):
         row = rows[item.run_key]
         if isinstance(item, RunError):
-            yield Agreement.DIFFERENT, row, f"it fails here: {item.message.partition(chr(10))[0]}"
+            first_line = item.message.partition("\n")[0]
+            yield Agreement.DIFFERENT, row, f"it fails here: {first_line}"
         elif isinstance(item, Segment):
             for name, text in item.series.items():
                 values = series[row.run_key].setdefault(name, [])
                 values += [math.nan] * (item.first_step - len(values)) + list(decode_values(text))
             if item.is_last:
-                stored = dict(read_series(ledger, {row.id: row.horizon})).get(row.id, {})
-                agreement, how = max(
-                    _of_values(_as_lists(row.summary or {}), _as_lists(item.metrics)),
-                    _of_values({k: v.tolist() for k, v in stored.items()}, series.pop(row.run_key)),
-                    *(
-                        _of_table(ledger, row, item, n)
-                        for n in differing_tables(row.details, item.details)
-                    ),
-                    key=lambda each: each[0],
+                found = _comparison(
+                    ledger, row, item, series.pop(row.run_key), has_series=has_series
                 )
-                if not agreement and not has_series and item.head.hex() != row.summary_head:
-                    agreement, how = (
-                        Agreement.EQUAL_WITHIN_ROUNDING,
-                        "same results, but other steps",
-                    )
+                agreement, how = verdict_of(found)
                 yield agreement, row, how
 
 
-def _of_table(ledger: Ledger, row: RunRow, last: Segment, name: str) -> tuple[Agreement, str]:
-    """Return how a table with another hash agrees. Only small ones are compared by their numbers."""
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
-    file, different = table_file(name, descriptions(row.details)), f"its table {name} differs"
-    stored = StoredFile(RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt), file)
-    if file not in last.files or not stored.exists():
-        return Agreement.DIFFERENT, different
-    then, now = (
-        pq.ParquetFile(each).read() for each in (stored.source(), pa.BufferReader(last.files[file]))
-    )
-    numbers = [each.name for each in then.schema if pa.types.is_floating(each.type)]
-    if then.schema != now.schema or then.drop_columns(numbers) != now.drop_columns(numbers):
-        return Agreement.DIFFERENT, different
-    agreement, _ = _of_values(*({n: each[n].to_numpy() for n in numbers} for each in (then, now)))
-    return max(agreement, Agreement.EQUAL_WITHIN_ROUNDING), different
-
-
-def _as_lists(metrics: Mapping[str, float | None]) -> dict[str, list[float]]:
-    return {name: [math.nan if value is None else value] for name, value in metrics.items()}
+def _comparison(
+    ledger: Ledger,
+    row: RunRow,
+    last: Segment,
+    series: Mapping[str, Sequence[float]],
+    *,
+    has_series: bool,
+) -> RunComparison:
+    folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    old = RunContent.of_result(row.summary or {}, row.details, folder)
+    new = RunContent.of_result(last.metrics, last.details, last.files)
+    if has_series:
+        stored = dict(read_series(ledger, {row.id: row.horizon})).get(row.id, {})
+        old, new = replace(old, series=stored), replace(new, series=series)
+    else:  # the built-in model stores entries in place of series, and the head covers them
+        old, new = replace(old, head=row.summary_head), replace(new, head=last.head.hex())
+    return compare_contents(old, new, ROUNDING, old_is_stored=True)
 
 
-def _of_values(
-    stored: Mapping[str, Sequence[float]], found: Mapping[str, Sequence[float]]
-) -> tuple[Agreement, str]:
-    """Return how the stored numbers agree with new ones, and the first that agrees least."""
-    worst = Agreement.IDENTICAL, ""
-    for name, values in stored.items():
-        n = max(len(values), len(found.get(name, ())))
-        then, now = (
-            np.append(own, [math.nan] * (n - len(own))) for own in (values, found.get(name, ()))
-        )
-        largest = np.abs(then[np.isfinite(then)]).max(initial=0)
-        for agreement, (relative, absolute) in (
-            (Agreement.EQUAL_WITHIN_ROUNDING, (0, 0)),
-            (Agreement.DIFFERENT, (RELATIVE, OF_LARGEST * largest)),
-        ):
-            is_close = np.isclose(now, then, rtol=relative, atol=absolute, equal_nan=True)
-            if agreement > worst[0] and not is_close.all():
-                step = int(is_close.argmin())
-                at = f" at step {step}" if n > 1 else ""
-                worst = (
-                    agreement,
-                    f"{name}{at} was {then[step].item()!r}, and is {now[step].item()!r}",
-                )
-    return worst
+def verdict_of(found: RunComparison) -> tuple[Agreement, str]:
+    """Return the answer for one run, with the first of its worst differences in words."""
+    if found.agreement == Agreement.NOT_COMPARED:
+        return found.agreement, "it has no metric and no table. Written files are not compared"
+    # A head changes with the last bit of any step, so alone it must not make a run different.
+    measured = [each for each in found.differences if each.part is not Part.HEAD]
+    if not measured and found.differences:
+        return Agreement.EQUAL_WITHIN_ROUNDING, OTHER_STEPS
+    if not measured:
+        return Agreement.IDENTICAL, ""
+    worst = next((each for each in measured if not each.is_rounding), measured[0])
+    agreement = Agreement.EQUAL_WITHIN_ROUNDING if worst.is_rounding else Agreement.DIFFERENT
+    if worst.part is Part.TABLE:
+        return agreement, f"its table {worst.name} differs"
+    step = "" if worst.index is None else f" at step {worst.index}"
+    return agreement, f"{worst.name}{step} was {worst.old}, and is {worst.new}"

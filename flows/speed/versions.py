@@ -13,7 +13,7 @@ from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.measuring.subject import Subject
-from quorumlab.sim_core.user_models.speed.same_results import Mismatch, compared_in, mismatches
+from quorumlab.sim_core.user_models.speed.same_results import Mismatch, mismatches
 from quorumlab.sim_core.user_models.speed.timings import Turns
 
 MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
@@ -62,7 +62,8 @@ class Speed:
     @property
     def without_warm_up(self) -> Change | None:
         """The same in a warm process, where that is another question."""
-        return self._change(warm) if self.counts_warm_up and (warm := self.turns.warm) else None
+        warm = self.turns.warm
+        return self._change(warm) if self.counts_warm_up and warm else None
 
     def _change(self, times: Sequence[Sequence[float]]) -> Change:
         rule = self.rule
@@ -139,22 +140,22 @@ class Sameness:
         if self.found:
             first, *others = self.found
             text = f"The results differ. With the seed {self.seed}, {first}."
-            names = [each.name for each in others[:SHOWN]]
-            more = f" and {len(others) - SHOWN} more" * (len(others) > SHOWN)
-            text += f" Also different: {listed(names)}{more}." * bool(others)
+            if others:
+                names = [each.name for each in others[:SHOWN]]
+                more = f" and {len(others) - SHOWN} more" if len(others) > SHOWN else ""
+                text += f" Also different: {listed(names)}{more}."
             if all(each.is_rounding for each in self.found):
                 text += " All values agree to nine digits, so the cause may be rounding."
             parts.append(text)
         for reason, left_out in self._gaps.items():
-            parts += [f"Not compared, because {reason}: {listed(sorted(left_out))}."] * bool(
-                left_out
-            )
+            if left_out:
+                parts.append(f"Not compared, because {reason}: {listed(sorted(left_out))}.")
         if self.found:
             return parts
         if not (same := sorted(self.covered - self.unsteady)):
             return [*parts, "No result could be compared."]
-        start = "All other results are identical. " * bool(parts)
-        seeds = f"{self.n_seeds} seed{'s' * (self.n_seeds > 1)}"
+        start = "All other results are identical. " if parts else ""
+        seeds = f"{self.n_seeds} seeds" if self.n_seeds > 1 else f"{self.n_seeds} seed"
         return [*parts, f"{start}Compared with {seeds}: {listed(same)}."]
 
 
@@ -169,14 +170,15 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
         number, sameness.n_seeds = sameness.n_seeds, sameness.n_seeds + 1
         show(f"results of seed {number + 1} of {n_seeds}, {new.name}")
         then, now = (each.results(number, keeps_all=True) for each in (old, new))
-        found = [each for each in mismatches(now, then) if each.name not in sameness.unsteady]
+        differing, compared = mismatches(now, then)
+        found = [each for each in differing if each.name not in sameness.unsteady]
         for subject, first in ((old, then), (new, now)) if found else ():
             again = subject.results(number, keeps_all=True)
-            sameness.unsteady |= {each.name for each in mismatches(again, first)}
+            sameness.unsteady |= {each.name for each in mismatches(again, first)[0]}
         sameness.not_kept |= _warned_of(["not-kept"], now, then)
         sameness.lost_tables |= _warned_of(LOST_TABLES, now, then)
         sameness.outside = new.written_outside | old.written_outside
-        sameness.covered |= compared_in(now)
+        sameness.covered |= compared
         sameness.found = [each for each in found if each.name not in sameness.unsteady]
         sameness.seed = now.details["seed"] if sameness.found else None
     return sameness

@@ -36,6 +36,7 @@ from quorumlab.sim_core.runs.records.checks import (
 from quorumlab.sim_core.runs.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
+from quorumlab.sim_core.runs.same_run import Part, RunComparison, RunContent, compare_contents
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
@@ -78,7 +79,7 @@ def _to_compare(uses: Sequence[Use]) -> list[Use]:
     A shorter result counts too if it has tables, which are not part of the longer one's.
     """
     results = {
-        (row.id, row.horizon * bool(descriptions(row.details))): (experiment, row)
+        (row.id, row.horizon if descriptions(row.details) else None): (experiment, row)
         for experiment, row in uses
         if row.has_result
     }
@@ -127,10 +128,16 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     if not row.has_result:
         console.print(f"its result is not stored; {_how_to_store(experiment)}")
     is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
-    agrees = head == row.ledger_head or (
-        (is_older or is_read_anew) and _has_same_results(row, last, console)
-    )
-    agrees = _has_same_tables(ledger, row, last, console) and agrees
+    own = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    old = replace(RunContent.of_result(row.summary or {}, row.details, own), head=row.ledger_head)
+    new = _content_of(last)
+    if is_read_anew:  # release 0.1.0 did not store which results were infinite
+        old, new = replace(old, results=row.summary or {}), replace(new, results=last.metrics)
+    found = compare_contents(old, new, old_is_stored=True)
+    agrees = found.is_same(Part.HEAD)
+    if not agrees and (is_older or is_read_anew):
+        agrees = _has_same_results(found, console)
+    agrees = _has_same_tables(found, own, row, last, console) and agrees
     if row.has_result and not agrees:
         console.print("the replay is different. The stored result stays as it is")
     if agrees and may_have_twin_streams(experiment.config):
@@ -219,11 +226,15 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     return replace(plan.runs[-1].spec, run_key=row.run_key)
 
 
-def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
-    """Compare the results of a run that other code has simulated, and may have hashed differently."""
-    stored = row.summary or {}
-    names = [name for name, value in stored.items() if last.metrics.get(name) != value]
-    if stored and not names:
+def _content_of(last: Segment) -> RunContent:
+    content = RunContent.of_result(last.metrics, last.details, last.files)
+    return replace(content, head=last.head.hex())
+
+
+def _has_same_results(found: RunComparison, console: Console) -> bool:
+    """Judge a run by its results alone, because the release that stored it may have hashed differently."""
+    names = [each.name for each in found.differing(Part.RESULT)]
+    if found.is_same(Part.RESULT):
         console.print(
             "its results are the same; an earlier version hashed its steps in another way"
         )
@@ -236,11 +247,13 @@ def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
     return False
 
 
-def _has_same_tables(ledger: Ledger, row: RunRow, last: Segment, console: Console) -> bool:
+def _has_same_tables(
+    found: RunComparison, folder: Path, row: RunRow, last: Segment, console: Console
+) -> bool:
     """Say which tables differ. Their columns may show a harmless cause, such as the time of day."""
-    if not (names := differing_tables(row.details, last.details)):
+    names = [each.name for each in found.differing(Part.TABLE)]
+    if not names:
         return True
-    folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
     damaged = damaged_tables(folder, row.details)
     for name in names:
         text, file = f"the table {name} differs", table_file(name, descriptions(row.details))
@@ -277,15 +290,15 @@ def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> N
     """Tell whether a run from before 0.3.0 has drawn from generators that had the same seed."""
     with console.status("replaying with a seed for each generator"):
         (last,) = deque(simulate(spec), maxlen=1)
-    if last.head == stored.head:
+    found = compare_contents(_content_of(stored), _content_of(last), old_is_stored=True)
+    if found.is_same(Part.HEAD):
         console.print(
             "with a seed for each generator it gives the same numbers: it is not affected"
         )
         return
     changes = [
-        f"{name} {_number(was)} -> {_number(last.metrics.get(name))}"
-        for name, was in stored.metrics.items()
-        if last.metrics.get(name) != was
+        f"{each.name} {_number(each.old)} -> {_number(each.new)}"
+        for each in found.differing(Part.RESULT)
     ]
     console.print(
         f"with a seed for each generator it gives other numbers ({listed(changes) or 'in its steps'}), "
@@ -294,5 +307,5 @@ def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> N
     )
 
 
-def _number(value: float | None) -> str:
-    return "undefined" if value is None else f"{value:.4g}"
+def _number(value: float | str | None) -> str:
+    return f"{value:.4g}" if isinstance(value, float | int) else "undefined"

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 import shlex
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import chdir, suppress
 from functools import partial
 from pathlib import Path
+from typing import Any
 from zipfile import ZipFile
 
 import pandas as pd
@@ -17,7 +18,7 @@ from rich.progress import Progress
 
 from quorumlab.flows.archive import container, environment
 from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WORKSPACE, Manifest
-from quorumlab.flows.archive.repeating import Agreement, Repetition, repeat, sample_of
+from quorumlab.flows.archive.repeating import Repetition, repeat, sample_of
 from quorumlab.flows.config.models import interpreter
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
@@ -26,6 +27,7 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.runs.same_run import Agreement
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -33,6 +35,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of
 
 MAX_SHOWN = 3
+STYLES = {Agreement.DIFFERENT: "bold red", Agreement.NOT_COMPARED: "bold yellow"}
 
 
 def reproduce_archive(
@@ -78,9 +81,8 @@ def reproduce_archive(
         if faults or no_run:
             return not faults
         requirements = project / UNPACKED / container.REQUIREMENTS
-        for line in _what_will_run(
-            ledger, experiments, environment.pins_in(requirements) * install
-        ):
+        pins = environment.pins_in(requirements)  # it refuses a bad file, also without --install
+        for line in _what_will_run(ledger, experiments, pins if install else []):
             say(line)
         if not yes:
             _expect_consent(console, f"quorumlab reproduce {shlex.join(map(str, (file, folder)))}")
@@ -138,12 +140,7 @@ def _what_will_run(
     """Yield what the ledger will start, which need not be what the README says."""
     yield "This runs code by the archive's author, with your rights:"
     points = [(each.name, each.config | p["settings"]) for each in experiments for p in each.points]
-    lines = [
-        f"{values['program']}{f' in {python}' if (python := values.get('python')) else ''}"
-        if "program" in values
-        else f"the installed model {values['model']}, with the archive's settings"
-        for _, values in points
-    ]
+    lines = [_model_in_words(values) for _, values in points]
     store = VersionStore(ledger.workspace)
     for name, frozen in dict.fromkeys((name, values.get("frozen")) for name, values in points):
         if (version := version_of(ledger.workspace, {"frozen": frozen})) is not None:
@@ -156,6 +153,14 @@ def _what_will_run(
     yield from (f"  {line}" for line in dict.fromkeys(lines))
     if pins:
         yield f"  pip install {' '.join(pins)}"
+
+
+def _model_in_words(settings: Mapping[str, Any]) -> str:
+    if "program" not in settings:
+        return f"the installed model {settings['model']}, with the archive's settings"
+    if settings.get("python"):
+        return f"{settings['program']} in {settings['python']}"
+    return str(settings["program"])
 
 
 def _expect_consent(console: Console, command: str) -> None:
@@ -192,7 +197,7 @@ def _repeated(
             "They are not repeated, so it is not checked whether they would succeed here",
             "yellow",
         )
-    more = " (--all repeats every finished run)" * (len(rows) < len(finished))
+    more = " (--all repeats every finished run)" if len(rows) < len(finished) else ""
     _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{more}", "dim")
     with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
         task = progress.add_task("", total=len(rows))
@@ -208,7 +213,8 @@ def _repeated(
                 f"{name} cannot be repeated here: {reason}. {advice}".strip()
             ) from error
     counts = Counter(agreement for agreement, _, _ in found.runs)
-    _say(console, f"{name}: {', '.join(f'{n:,} {kind!s}' for kind, n in sorted(counts.items()))}")
+    answers = ", ".join(f"{n:,} {kind!s}" for kind, n in sorted(counts.items()))
+    _say(console, f"{name}: {answers}")
     for agreement, row, how in sorted(found.runs, key=lambda run: -run[0])[:MAX_SHOWN]:
         if agreement:
             _say(console, f"  run {row.run_key[:12]}: {how}")
@@ -230,7 +236,7 @@ def _conclude(
     if libraries and manifest.python and may_install:
         why = "get the recorded ones" if worst else "add runs, which needs the recorded ones"
         _say(console, f"To {why}, pass --install")
-    style = "bold red" if worst == Agreement.DIFFERENT else "bold green"
+    style = STYLES.get(worst, "bold green")
     count = (
         f"{runs.count(worst):,} of {len(runs):,}"
         if runs.count(worst) < len(runs)

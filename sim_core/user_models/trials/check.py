@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Collection, Generator
 from contextlib import closing
 from dataclasses import replace
 from typing import Any
@@ -13,6 +13,7 @@ from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.details import Details
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.runs.same_run import LENGTH, RunContent, compare_contents
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.user_models.binding import LIKE_A_SEED, Binding
@@ -114,11 +115,14 @@ class Check:
             return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
         if not differences:
             return {"reproducible": True}
+        advice = seed_advice(self._binding)
+        if self._is_follower:
+            advice += OF_FOLLOWERS
         doubt = Doubt(
             "not-reproducible",
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
             tuple(differences)[:SHOWN],
-            f"{seed_advice(self._binding)}{OF_FOLLOWERS * self._is_follower} To repeat one by hand: quorumlab replay RUN --script",
+            f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
 
@@ -147,8 +151,8 @@ class Check:
             found = found or {
                 f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
             }
-            if "length" in done and done["length"] != last["length"]:
-                found["the number of steps"] = done["length"], last["length"]
+            if "length" in done:
+                found |= _differing({LENGTH: done["length"]}, {LENGTH: last["length"]}, [LENGTH])
         if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
             return found, compared  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
@@ -173,7 +177,8 @@ class Check:
         is_declared = "steps" not in self._binding.guessed
         signature = loaded.description["signatures"][str(method)]["of_method"]
         arguments = dict.fromkeys(_step_counts(signature, is_declared=is_declared), steps)
-        call = f"{method}({', '.join(f'{name}={steps}' for name in arguments)})"
+        given = ", ".join(f"{name}={steps}" for name in arguments)
+        call = f"{method}({given})"
         way = {"method": method, "arguments": arguments, "seconds": seconds}
         way["stop_after"] = (
             steps if is_declared and self._binding.stop_when == "not running" else None
@@ -237,13 +242,12 @@ def _step_counts(signature: Values, *, is_declared: bool) -> list[str]:
     return names if len(names) == 1 else []
 
 
-def _differing(one: Values, other: Values, names: Iterable[str]) -> Differences:
-    def plain(values: Values, name: str) -> Any:
-        value = values.get(name, "missing")
-        return "undefined" if value is None or value != value else value
-
-    pairs = {name: (plain(one, name), plain(other, name)) for name in one if name in names}
-    return {name: (first, second) for name, (first, second) in pairs.items() if first != second}
+def _differing(one: Values, other: Values, names: Collection[str]) -> Differences:
+    """Return both values of each named metric of `one` that is not exactly the same in `other`."""
+    first = {name: value for name, value in one.items() if name in names}
+    second = {name: other[name] for name in first if name in other}
+    found = compare_contents(RunContent(results=first), RunContent(results=second))
+    return {each.name: (each.old, each.new) for each in found.differences}
 
 
 def _in_words(differences: Differences, between: str) -> str:
@@ -255,8 +259,7 @@ def _in_words(differences: Differences, between: str) -> str:
     parts = []
     for name, pair in list(differences.items())[:SHOWN]:
         short = [f"{value:.4g}" if isinstance(value, float) else str(value) for value in pair]
-        parts.append(
-            f"{name} ({f' {between} '.join(short if short[0] != short[1] else map(str, pair))})"
-        )
+        first, second = short if short[0] != short[1] else map(str, pair)
+        parts.append(f"{name} ({first} {between} {second})")
     more = len(differences) - SHOWN
     return listed(parts) + (f" and {more} more" if more > 0 else "")

@@ -84,12 +84,12 @@ def run(**series):
 def test_earliest_difference_comes_first_also_if_the_ends_agree():
     new = run(a=[1, 2, 9], b=[1, 5, 3], c=[np.nan, 1, 1], d=[1])
     old = run(a=[1, 2, 3], b=[1, 2, 3], c=[np.nan, 1, 1])
-    assert list(map(str, mismatches(new, old))) == [
+    assert list(map(str, mismatches(new, old)[0])) == [
         "b in step 2 is 5, and was 2",
         "a in step 3 is 9, and was 3",
         "d is 1, and was missing",
     ]
-    (shorter,) = mismatches(run(a=[1, 1]), run(a=[1, 1, 1]))
+    (shorter,), _ = mismatches(run(a=[1, 1]), run(a=[1, 1, 1]))
     assert str(shorter) == "a in step 3 is undefined, and was 1"
-    (close,) = mismatches(run(a=[0.1 + 0.2]), run(a=[0.3]))
+    (close,), _ = mismatches(run(a=[0.1 + 0.2]), run(a=[0.3]))
     assert (str(close), close.is_rounding) == ("a is 0.30000000000000004, and was 0.3", True)
