@@ -97,10 +97,8 @@ def _citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
         stated = None
     if not isinstance(stated, dict):
         return "", []
-    licences, people = (
-        part if isinstance(part := stated.get(key) or [], list) else [part]
-        for key in ("license", "authors")
-    )
+    given = (stated.get(key) or [] for key in ("license", "authors"))
+    licences, people = (part if isinstance(part, list) else [part] for part in given)
     authors = [
         {
             "@id": str(person.get("orcid") or f"#author-{number}"),

@@ -80,7 +80,9 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
                 if today
             }
     lines = todays | lines
-    head = f"# The libraries that the model imports, and those that they need{f', in Python {python}' if python else ''}"
+    head = "# The libraries that the model imports, and those that they need"
+    if python:
+        head += f", in Python {python}"
     return "\n".join([head, *sorted(lines.values(), key=str.lower), ""]), python
 
 
@@ -179,9 +181,9 @@ def install(
     say(f"installing {', '.join(pins) or 'no libraries'} in {folder / '.venv'}")
     interpreter = str(folder / PYTHON)
     commands = [[found, "-I", "-m", "venv", "--without-pip", str(folder / ".venv")]]
-    commands += [
-        [sys.executable, "-I", "-m", "pip", "--python", interpreter, "install", "--quiet", *pins]
-    ] * bool(pins)
+    if pins:
+        pip = [sys.executable, "-I", "-m", "pip", "--python", interpreter]
+        commands.append([*pip, "install", "--quiet", *pins])
     for command in commands:
         done = _run(*command)
         if done.returncode:
@@ -222,7 +224,8 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
     today = {name: found.get(name, "none") for name in stored.libraries}
     if not (changes := library_differences(stored.libraries, today)):
         return settings.frozen, []
-    hold(version := Version(**stored.model_dump() | {"libraries": found}), {})
+    version = Version(**stored.model_dump() | {"libraries": found})
+    hold(version, {})
     store.save(version.id)
     return version.id, changes
 

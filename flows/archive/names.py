@@ -32,9 +32,10 @@ class Names:
         self._project, self._texts = project, {"": "\n".join(settings)}
         for name in sorted(project.packed):
             path = project.target / name
-            if path.stat().st_size <= MAX_TEXT_BYTES and b"\0" not in (
-                content := path.read_bytes()
-            ):
+            if path.stat().st_size > MAX_TEXT_BYTES:
+                continue
+            content = path.read_bytes()
+            if b"\0" not in content:
                 self._texts[name] = content.decode(errors="replace")
         self._words = {word for text in self._texts.values() for word in re.findall(WORD, text)}
         self.missing = {
@@ -62,21 +63,17 @@ class Names:
         asked = _with_folders((use.paths | use.import_folders) - files)
         if "." in use.trees:  # a search of the project asks about every folder
             asked = set()
-        return {
-            name
-            for entry in version.layout or ()
-            if entry.kind != Kind.FILE
-            and (name := project.name_of(version, entry.name)) not in project.left_out
-            and (
-                entry.name in asked
-                or self.is_spelt_out(entry.name)
-                or (
-                    "." not in use.trees
-                    and use.trees & {entry.name, str(PurePath(entry.name).parent)}
-                )
-            )
-            and not project.choices.excludes(root / entry.name)
-        }
+        listed_folders = frozenset[str]() if "." in use.trees else use.trees
+        found = set()
+        for entry in version.layout or ():
+            name = project.name_of(version, entry.name)
+            if entry.kind == Kind.FILE or name in project.left_out:
+                continue
+            is_listed = listed_folders & {entry.name, str(PurePath(entry.name).parent)}
+            is_expected = entry.name in asked or self.is_spelt_out(entry.name) or is_listed
+            if is_expected and not project.choices.excludes(root / entry.name):
+                found.add(name)
+        return found
 
     def is_spelt_out(self, name: str) -> bool:
         """Return whether packed files or settings have every word of a path."""

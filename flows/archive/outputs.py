@@ -71,7 +71,8 @@ def copy_run_files(files: Iterable[RunFile], project: ProjectFiles, names: Names
     """Write files into the archive's workspace. Texts lose local paths and hidden names."""
     paths = project.paths
     for name, stored in files:
-        if b"\0" not in (content := stored.read_bytes()):
+        content = stored.read_bytes()
+        if b"\0" not in content:
             text = content.decode(errors="surrogateescape")
             text = paths.removed(text) if paths.are_in(content) else text
             content = names.removed(text, is_data=name != PRINTED).encode(errors="surrogateescape")

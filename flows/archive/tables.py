@@ -27,7 +27,8 @@ def withheld_tables(
     outputs = {file.name for file in every} & project.left_out.keys()
     sources: dict[str, set[str]] = {}
     for row in rows:
-        for name in (own := descriptions(row.details)):
+        own = descriptions(row.details)
+        for name in own:
             sources.setdefault(table_file(name, own), set()).update(_other_forms(name, row))
     for name, stored in every:
         if name not in sources or name in project.left_out:

@@ -71,7 +71,7 @@ class RunCommand(TyperCommand):
         grid.add_column(style="bold cyan")
         for group in groups():
             is_added = group == "study" or not (CONF / group).is_dir()
-            grid.add_row(f"{'+' * is_added}{group}=", ", ".join(choices_of(group)))
+            grid.add_row(f"+{group}=" if is_added else f"{group}=", ", ".join(choices_of(group)))
         Console(highlight=False).print(
             Panel(grid, title="Choices", title_align="left", border_style="dim")
         )

@@ -37,8 +37,8 @@ def job(context: typer.Context, what: str) -> None:
         token = FOR_THIS_JOB.set(found)
         words = ["run", "executor=slurm", f"experiment.name={what}", *context.args]
         with waiting_for_other_hosts(print):
-            code = app(args=translate_arguments(words), standalone_mode=False)
+            exit_code = app(args=translate_arguments(words), standalone_mode=False)
         FOR_THIS_JOB.reset(token)
         if not found:  # as after --dry-run
-            raise typer.Exit(code or 0)
+            raise typer.Exit(exit_code or 0)
     run_job(found[0])

@@ -42,8 +42,8 @@ def main() -> None:
         prepare_process()
         expect_system(arguments)
         with explain_missing_extra("this command"):
-            code = app(args=translate_arguments(arguments), standalone_mode=False)
-        if code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
+            exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
+        if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except typer.TyperException as error:
         usage: Any = error  # all of them can show themselves
@@ -65,7 +65,7 @@ def main() -> None:
             traceback.print_exception(error)
         show_error(f"quorumlab: error: {describe(error)}")
         leave(1)
-    leave(code if isinstance(code, int) else 0)
+    leave(exit_code if isinstance(exit_code, int) else 0)
 
 
 def expect_system(arguments: list[str]) -> None:

@@ -43,7 +43,8 @@ def profile_files(profile: Profile) -> dict[str, str]:
     if memory is not None:
         held = flame_graph(memory.peak, f"Memory of {name} at its peak", bytes_in_words)
         rows = [[f"{n:+,}", kind] for kind, n in memory.objects[:SHOWN_TYPES]]
-        sections += [Section("New objects", ("objects", "type"), rows, 1)] * bool(rows)
+        if rows:
+            sections.append(Section("New objects", ("objects", "type"), rows, 1))
     return files | {
         "memory.html": _page(f"Memory of {name}", sentences[:1], held, sections),
         "growth.txt": _text(sentences[:1], sections),
@@ -72,7 +73,8 @@ def _print_sections(sections: Sequence[Section], console: Console) -> None:
 
 
 def _text(sentences: Sequence[str], sections: Sequence[Section]) -> str:
-    console = Console(file=(text := StringIO()), width=160, color_system=None)
+    text = StringIO()
+    console = Console(file=text, width=160, color_system=None)
     for sentence in (*sentences, ""):
         console.print(for_terminal(sentence))
     _print_sections(sections, console)

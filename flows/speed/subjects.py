@@ -104,9 +104,8 @@ def subjects_of(
         for own in runs:
             settings = _settings(own[0])
             job = settings.hydra.job.model_dump_json()
-            if (
-                key := (settings.frozen, settings.python, settings.program, job)
-            ) not in loaded_models:
+            key = settings.frozen, settings.python, settings.program, job
+            if key not in loaded_models:
                 loaded_models[key] = take_loaded_model(settings)
             loaded_models[key].process()
             subjects.append(Subject(loaded_models[key], own, version_name))

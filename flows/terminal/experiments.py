@@ -70,7 +70,7 @@ def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
         f"{counts.kept_steps:,} of {counts.steps:,}",
         date_of(experiment),
         source.short_name,
-        (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes,
+        (source.commit or "-")[:7] + ("+" if source.has_uncommitted_changes else ""),
         time.strftime("%b %d %H:%M", time.localtime(min(experiment.updated_at, 2e11))),
         swept_in(experiment),
     )
@@ -81,7 +81,8 @@ def _edits(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
     last: dict[object, Experiment] = {}
     edits = {}
     for each in sorted(experiments, key=lambda each: each.created_at):
-        before = last.get(program := str(each.config.get("program")), each)
+        program = str(each.config.get("program"))
+        before = last.get(program, each)
         if before.config.get("code") != each.config.get("code"):
             files = changed_files(ledger.workspace, before.config, each.config)
             edits[each.name] = shortened(", ".join(files), MAX_SWEPT)

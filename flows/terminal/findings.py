@@ -47,9 +47,9 @@ def show_findings(
         if most_text is not None:
             free = most_text - BLANK_LINES - _height([heading, *below], console)
             statements = _first_of(statements, free, console)
-        above: Sequence[RenderableType] = (
-            [heading, _bullets(statements, console)] if statements else [heading] * has_heading
-        )
+        above: list[RenderableType] = [heading] if statements or has_heading else []
+        if statements:
+            above.append(_bullets(statements, console))
         left = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
         tables: list[RenderableType] = []
         if glance and glance.rows:
@@ -57,9 +57,11 @@ def show_findings(
                 "",
                 at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, left - 2))),
             ]
-        for table in found.overview[bool(glance) :]:
+        for table in found.overview[1:] if glance else found.overview:
             tables += _within(table, console, room and left - _height(tables, console))
-        parts = *above, *tables, *[""] * bool(tables and below), *below
+        if tables and below:
+            tables.append("")
+        parts = *above, *tables, *below
         for part in parts:
             console.print(part)
         return _height(parts, console)
@@ -112,7 +114,7 @@ def _within(table: ReportTable, console: Console, n_lines: int | None) -> list[R
         ):
             rest = "Its other columns are" if number else f"Its {len(table.rows):,} rows are"
             return [*shown, Text(f"{rest} in the files of the results.", "dim")]
-        shown += [*[""] * bool(number), part]
+        shown += ["", part] if number else [part]
     return [*shown, for_terminal(table.note, "dim")] if table.note else shown
 
 

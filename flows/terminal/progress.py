@@ -198,7 +198,7 @@ class Terminal(ProgressListener):
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
 
     def _runs_ended(self) -> str:
-        failed = f", {self._n_failed} failed" * bool(self._n_failed)
+        failed = f", {self._n_failed} failed" if self._n_failed else ""
         return f"{self._n_ended} of {self._n_runs} runs{failed}"
 
     def ended(self, run_key: str, error: str | None) -> None:
@@ -263,7 +263,9 @@ class Terminal(ProgressListener):
         )
         warnings = [each for each in found.warnings if each.code not in OF_TABLES]
         found = replace(found, answer=replace(found.answer, notes=tuple(notes)), warnings=warnings)
-        room = SCREEN_LINES - LINES_BELOW - LINES_OF_ERROR * (outcome.state != State.FINISHED)
+        room = SCREEN_LINES - LINES_BELOW
+        if outcome.state != State.FINISHED:
+            room -= LINES_OF_ERROR
         self.console.print()
         if self._changes is not None:
             unseen = Console(quiet=True, width=self.console.width)

@@ -127,17 +127,17 @@ def show_report(
         name, ratio = row["name"], row.get("ratio", {"median": None})["median"]
         figures = (_figure(row["median"]), _figure(row["p95"]), row["unit"])
         shown = f"{found[name].ratio - 1:+.0%}" if name in found else ""
-        shown += " regression" * (name in slower)
+        if name in slower:
+            shown += " regression"
         direction = trend([*medians[name], row["median"]])
         table.add_row(Text(name), *figures, f"{ratio:.2f}" if ratio else "", shown, direction)
     console.print(table)
     _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
     for name, change in found.items():
-        advice = " To decide, measure both with a higher --repeat."
-        console.print(
-            Text(f"{name}: {change}.{advice * (change.verdict == Verdict.UNDECIDED)}"),
-            soft_wrap=True,
-        )
+        sentence = f"{name}: {change}."
+        if change.verdict == Verdict.UNDECIDED:
+            sentence += " To decide, measure both with a higher --repeat."
+        console.print(Text(sentence), soft_wrap=True)
     return slower
 
 

@@ -135,7 +135,7 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     rows = list(map(timing_row, subjects, timings, times))
     sentences, more = list(on_warm_up(subjects[-1], timings[-1])), dict[str, Any]()
     if (growth := growth_of(plan.values, turns.with_size)) is not None:
-        ending = " That includes the warm-up, which grows too." * turns.warm_up_grows
+        ending = " That includes the warm-up, which grows too." if turns.warm_up_grows else ""
         sentences.append(f"{growth}{ending}")
         ends = {"low": growth.exponent.ci_low, "high": growth.exponent.ci_high}
         more["growth"] = {"key": growth.key, "exponent": growth.exponent.mean, **ends}
@@ -164,7 +164,8 @@ def _compare(
     for new, old in pairs:
         speed = compare_speed(new, old, rule, show)
         sameness = compare_results(new, old, speed.turns.n, show)
-        rows.append(row := comparison_row(new, speed, reference.name))
+        row = comparison_row(new, speed, reference.name)
+        rows.append(row)
         row["against"] |= {
             "identical": sameness.is_identical and not is_partial,
             "seeds_compared": sameness.n_seeds,
@@ -188,10 +189,14 @@ def _compare(
 def _verdict(
     subject: Subject, speed: Speed, sameness: Sameness, *, is_partial: bool
 ) -> Iterator[str]:
-    same = "with the same results at these settings" if is_partial else "with identical results"
-    ending = same if sameness.is_identical else "with other results"
-    is_known = sameness.is_identical or sameness.found
-    yield f"{subject.name}: {speed.change}{f', {ending}' if is_known else ''}."
+    ending = ""
+    if sameness.found:
+        ending = ", with other results"
+    elif sameness.is_identical and is_partial:
+        ending = ", with the same results at these settings"
+    elif sameness.is_identical:
+        ending = ", with identical results"
+    yield f"{subject.name}: {speed.change}{ending}."
     if speed.change.verdict == Verdict.UNDECIDED:
         yield f"  To decide, raise --repeat to {4 * speed.turns.n}, or use a quieter machine."
     if speed.without_warm_up is not None:

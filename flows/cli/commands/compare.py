@@ -210,7 +210,8 @@ def with_tables(
     runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
     tables, stored = TableMetrics(ledger.workspace, runs), {n for run in runs for n in run.metrics}
     metrics = metrics if group is None else tables.by_group(metrics, group)
-    series = {m: e.series if (e := parse_expression(m)) else m for m in directed(metrics)}
+    expressions = {metric: parse_expression(metric) for metric in directed(metrics)}
+    series = {metric: each.series if each else metric for metric, each in expressions.items()}
     return metrics, tables.notes(m for m, own in series.items() if not {m, own} & stored)
 
 

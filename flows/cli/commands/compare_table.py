@@ -59,7 +59,7 @@ def compare_table(
     request = replace(request, metrics=tuple(directed(asked)), command=command)
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
-    source = sources[0] + f" and {len(sources) - 1} more" * (len(sources) > 1)
+    source = f"{sources[0]} and {len(sources) - 1} more" if len(sources) > 1 else sources[0]
     with_commas = {label.replace(".", ","): label for label in table.labels}
     with_commas |= {
         re.sub(r"\d+\.\d{12,}", lambda n: f"{float(n[0]):.10g}", x): x for x in table.labels

@@ -140,7 +140,8 @@ def check_work() -> Iterator[CheckResult]:
 def ask_own_server() -> None:
     """Start a Prefect server on the loopback, as `run` and `up` do, and send it a request."""
     with TemporaryFolder() as folder, ExitStack() as stack:
-        provide_database(database := folder / "prefect.db")
+        database = folder / "prefect.db"
+        provide_database(database)
         server = TemporaryServer(database)
         stack.callback(server.stop)
         if reason := server.await_answer():

@@ -71,7 +71,7 @@ class _Reporter(Terminal):
 
     def report(self, *, is_last: bool = False) -> None:
         self._due = time.monotonic() + REPORT_SECONDS
-        parts = [self._doing] * (not is_last)
+        parts = [] if is_last else [self._doing]
         if self._n_runs:
             parts.append(f"{100 * self._done // self._total} % of the steps, {self._runs_ended()}")
         self.record.text = ", ".join(parts)
@@ -93,9 +93,8 @@ def run_job(job: Job) -> None:
     except QuorumlabError as error:
         reporter.record.error = str(error).partition("\n")[0]
         raise
-    except (
-        KeyboardInterrupt
-    ):  # as by `scancel`. Without a reason, `status` would suspect the memory
+    except KeyboardInterrupt:
+        # `scancel` stops a job in this way. Without a reason, `status` would suspect the memory.
         reporter.record.error = "it was told to stop"
         raise
     finally:

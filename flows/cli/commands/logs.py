@@ -65,15 +65,16 @@ def show_logs(folder: Path, start: str, console: Console) -> None:
     console.print(for_terminal(heading, "bold"), soft_wrap=True)
     for name, value in _given(experiment, row):
         console.print(for_terminal(f"{name:<11} {value}"), soft_wrap=True)
-    cut = f", the last {MAX_PRINTED_BYTES >> 10} KiB" * (len(printed) >= MAX_PRINTED_BYTES)
+    cut = f", the last {MAX_PRINTED_BYTES >> 10} KiB" if len(printed) >= MAX_PRINTED_BYTES else ""
     text = plain_output(printed[-MAX_PRINTED_BYTES:].decode(errors="replace"))
-    section(f"output{' so far' * bool(executing)}{cut}:", text.rstrip() or "(none)")
+    title = "output so far" if executing else "output"
+    section(f"{title}{cut}:", text.rstrip() or "(none)")
     if executing:
         section("stack, innermost call last:", stack)
     elif row.error:
         section("error:", row.error)
     if files and not executing:
-        more = [f"and {len(files) - MAX_FILES:,} more"] * (len(files) > MAX_FILES)
+        more = [f"and {len(files) - MAX_FILES:,} more"] if len(files) > MAX_FILES else []
         section("files:", "\n".join([*map(str, list(files.values())[:MAX_FILES]), *more]))
     section("to repeat it under a debugger:", _debugging(experiment, row, folder))
 
@@ -83,7 +84,8 @@ def _content(file: Path | None) -> bytes:
 
 
 def _executing(live: ActivityFiles, experiment: Experiment, row: RunRow) -> Executing | None:
-    workers = activity.executing if (activity := live.read(experiment.name)) else ()
+    activity = live.read(experiment.name)
+    workers = activity.executing if activity else ()
     return next((each for each in workers if row.run_key in each.run_keys), None)
 
 
@@ -125,9 +127,8 @@ def _in_words(values: Mapping[str, Any]) -> str:
 
 def _debugging(experiment: Experiment, row: RunRow, folder: Path) -> str:
     run, settings = row.run_key[:12], _settings(experiment, row)
-    replay = shlex.join(
-        ["replay", run, *["--workspace", str(folder)] * (folder != Path("workspace"))]
-    )
+    options = [] if folder == Path("workspace") else ["--workspace", str(folder)]
+    replay = shlex.join(["replay", run, *options])
     if "program" not in settings:
         return f"{shlex.quote(sys.executable)} -m pdb -m quorumlab.flows.cli.main {replay} --debug"
     is_python = (settings.get("binding") or {}).get("kind") not in ("command", "program")

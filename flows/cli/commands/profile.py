@@ -57,7 +57,7 @@ def profile_run(
         tracking_address(config.tracking, config.workspace)
     workspace = open_workspace(config.workspace).folder
     stem = f"{plan.name}-{datetime.now():%Y%m%d-%H%M%S}"  # noqa: DTZ005
-    names = (workspace / FOLDER / f"{stem}{f'-{n}' if n > 1 else ''}" for n in count(1))
+    names = (workspace / FOLDER / (f"{stem}-{n}" if n > 1 else stem) for n in count(1))
     folder = next(each for each in names if not each.exists())
     if config.model == EXTERNAL.name:
         report = _profile_own_model(config, plan, folder, timed, console)

@@ -73,17 +73,19 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     script = written(_WithoutResults(settings, loaded, request, spelled, found, spec.steps))
     changes = listed(file_differences(then, loaded.checkout.version))
     about = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
-    console.print(for_terminal(f"{about} with today's files" + f": {changes}" * bool(changes)))
+    about += f" with today's files: {changes}" if changes else " with today's files"
+    console.print(for_terminal(about))
     say_what_is_shared(settings, "the debugger", console)
     console.print(f"paths below {loaded.checkout.top} are in that copy", style="dim", markup=False)
     loaded.end_process()  # its import may hold a lock
     loaded.checkout.reset()
     loaded.checkout.edit(request.get("edits", {}))
-    if (code := _execute(script, loaded, environment)) == 0:
+    exit_code = _execute(script, loaded, environment)
+    if exit_code == 0:
         console.print("the model has ended without an error. To stop in it, add breakpoint()")
-    elif code < 0:
-        console.print(f"the model's process ended: {signal.Signals(-code).name}")
-    return code == 0
+    elif exit_code < 0:
+        console.print(f"the model's process ended: {signal.Signals(-exit_code).name}")
+    return exit_code == 0
 
 
 def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:

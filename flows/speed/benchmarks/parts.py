@@ -69,7 +69,8 @@ def use_ledger(what: str) -> float:
         engine = open_engine(folder / "ledger.db")
         ledger = Ledger(engine, CheckpointFolder(folder / "checkpoints"))
         writing = pool.map(partial(seconds_of, insert), range(50))
-        queries = [seconds_of(ledger.row_counts, {0: 1}) for _ in range(100 * (what == "query"))]
+        n_queries = 100 if what == "query" else 0
+        queries = [seconds_of(ledger.row_counts, {0: 1}) for _ in range(n_queries)]
         inserted = list(writing)
         ledger.dispose()
     return 1e3 * float(np.percentile(queries, 95) if queries else np.median(inserted))

@@ -26,7 +26,8 @@ MAX_TAG = 4_000
 def keep_report(report: Mapping[str, Any], workspace: Path, output: Path | None = None) -> Path:
     """Write a report to a new file of the workspace, and to `output`. Return the former."""
     stem = report["at"].replace(":", "")
-    files = (workspace / FOLDER / f"{stem}{f'_{n}' if n > 1 else ''}.json" for n in count(1))
+    stems = (f"{stem}_{n}" if n > 1 else stem for n in count(1))
+    files = (workspace / FOLDER / f"{each}.json" for each in stems)
     file = next(each for each in files if not each.exists())
     for path in filter(None, (file, output)):
         write_report(report, path)

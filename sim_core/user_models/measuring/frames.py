@@ -66,7 +66,8 @@ class Frames:
             function = around[-1] if around else name or TOP_LEVEL
         else:  # a `def` line is executed by the function around it
             named = (full for full in reversed(around) if full.rpartition(".")[2] == name)
-            function = next(named, ".".join([*around[-1:] * (name == "<lambda>"), name]))
+            otherwise = f"{around[-1]}.{name}" if around and name == "<lambda>" else name
+            function = next(named, otherwise)
         text = source.lines[line - 1].strip() if 0 < line <= len(source.lines) else ""
         return Frame(function, shown, is_own, line, self._hide(text))
 
