@@ -237,7 +237,7 @@ class _Work:
         if start != claim.steps:  # stored steps are never written again
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
             session.listener.went_back(spec.run_key, start)
-        warm_up = None
+        warm_up: Segment | None = None
         if (warm_ups := self._context.warm_ups) is not None:
             branch = None if start else warm_ups.branch_for(spec)
             if branch is not None:
