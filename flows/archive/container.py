@@ -1,4 +1,19 @@
-"""The ZIP file of an archive: its layout, its checksums, and what it may not contain."""
+"""The ZIP file of an archive: its layout, its checksums, and what it may not contain.
+
+    archive.json             the format, the experiments, and what the runs lack
+    SHA256SUMS               the checksum of every other file
+    README.md, ro-crate-metadata.json, requirements.txt
+    project/                 the model and its data; it becomes the reviewer's folder
+    project/workspace/       ledger.db, experiments/, versions/ and run_files/
+
+An archive comes from a stranger, so `checked` reads all of it before `unpack` writes anything. It
+refuses an archive that is too large or of a later format, that has a link, a name that leaves the
+folder or a name twice, or whose files do not match their checksums. `is_allowed` also refuses `.git`
+and `.venv`, because git and Python execute what they find there.
+
+The checksums show damage. They do not show who made the archive, since whoever changes a file can
+change its checksum too.
+"""
 
 from __future__ import annotations
 

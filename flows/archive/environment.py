@@ -1,4 +1,14 @@
-"""The libraries of a study: write them down, install them, and run with others."""
+"""The libraries of an archived study: write them down, install them, and run with other ones.
+
+A version records the libraries that the model imported. `requirements_of` pins those as they were
+recorded, and pins the packages that they need as they are installed today, since nothing recorded them.
+`install` builds `.venv` from that list. The list comes from a stranger, so `pins_in` accepts only
+`NAME==VERSION`, and no address or option of pip.
+
+Other commands refuse to run a stored version with other libraries. The question of `reproduce` is
+whether other libraries matter, so `with_todays_libraries` stores a copy of the version that names the
+reviewer's libraries, and returns the differences for the answer.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +65,10 @@ class _Package(NamedTuple):
 
 
 def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
-    """Return the text of a `requirements.txt` for the models, and their Python. The first experiment wins."""
+    """Return the text of a `requirements.txt` for the models, and the version of their Python.
+
+    Where experiments recorded different versions of a library, that of the first experiment counts.
+    """
     lines: dict[str, str] = {}
     todays: dict[str, str] = {}
     python, asked = None, dict[str, Mapping[str, Mapping[str, str | None]]]()
@@ -117,7 +130,7 @@ def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
     """Return the packages behind each module, with those that they need. Only a release has a version."""
     try:
         version, listing = json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout)
-    except (OSError, ValueError):  # it is gone, and the recorded versions remain
+    except (OSError, ValueError):  # that Python is gone, so only the recorded versions are pinned
         return {}
     every = {str(canonicalize_name(name)): _Package(*fields) for name, fields in listing.items()}
     markers = {"python_full_version": version, "python_version": ".".join(version.split(".")[:2])}
@@ -136,7 +149,7 @@ def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
     found: dict[str, dict[str, str | None]] = {}
     for name, package in every.items():
         wanted = [(name, "")]
-        for each in wanted:  # it grows meanwhile
+        for each in wanted:  # the list grows in the loop, until it has all indirect needs
             wanted += [more for more in dict.fromkeys(needs(*each)) if more not in wanted]
         own = {n: every[n].version if every[n].is_release else None for n, _ in wanted}
         for module in package.modules:

@@ -1,4 +1,24 @@
-"""Keep the names of the files that are left out of an archive out of its records and texts."""
+"""Keep the names of left-out files out of an archive's records and texts.
+
+A name can be as private as a content, as in `offer_for_acme.xlsx`. Such names get into many places
+without anyone's wish: a version lists the whole project, a run notes the files that it looked at, and
+an error or a printed line may quote a path. `Names` sorts all paths of the project into two groups:
+
+- *Shown* are packed files, outputs of runs, their folders, and folders that runs expect to find. So is
+  a missing file that is *spelt out*, which means that packed files or settings contain every word of
+  its path. Hiding that name would protect nothing, and a reviewer who has the file can supply it.
+- *Hidden* are all others. `records.py` drops them from lists, and `removed` replaces them in texts.
+
+A hidden name may also be an ordinary word, such as a folder `results`. It is therefore replaced only
+where it looks like a name: it has a dot, is part of a path, or stands alone in a line or in quotes. In
+the data files that runs wrote, standing alone is not enough, since a cell may hold that word.
+
+Example: `private/acme.csv` is left out. The printed line `cannot parse private/acme.csv` becomes
+`cannot parse [left out]/[left out]`, and the line `no private cars` stays as it is.
+
+The author's own files are never rewritten. If one of them names a hidden file, `mentions` finds it,
+and the author gets a warning.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +39,7 @@ MAX_TEXT_BYTES = 2**20
 
 
 class Names:
-    """The names that an archive may have: of what it holds, and of what its own code asks for."""
+    """Which paths an archive may name: the files that it holds, and those that its source code asks for."""
 
     def __init__(
         self,
@@ -28,7 +48,7 @@ class Names:
         settings: Iterable[str],
         outputs: Collection[str],
     ) -> None:
-        """`settings` are the texts in those of the runs, and `outputs` the files that these wrote."""
+        """`settings` are all texts in the settings of the runs, and `outputs` the files that the runs wrote."""
         self._project, self._texts = project, {"": "\n".join(settings)}
         for name in sorted(project.packed):
             path = project.target / name
@@ -51,8 +71,10 @@ class Names:
         self._shown = _with_folders(shown)
         self._hidden = _with_folders(known) - self._shown
         self._parts = _last_parts(self._hidden) - _last_parts(self._shown)
+        # A name without a letter, such as the folder 2024, cannot be told from a number in a text.
         self._parts = {part for part in self._parts if re.search(r"[^\W\d]", part)}
         self._known_parts = _last_parts(self._hidden | self._shown)
+        # Names that are more than one word, as with a space, are searched for as they are.
         odd = sorted((p for p in self._parts if not re.fullmatch(WORD, p)), key=len, reverse=True)
         self._pattern = re.compile("|".join([*map(re.escape, odd), WORD]))
 
@@ -103,7 +125,7 @@ class Names:
         return self._pattern.sub(replaced, text) if self._parts else text
 
     def mentions(self) -> dict[str, str]:
-        """Return the left-out files that a packed file names, each with one such file."""
+        """Return the left-out files that packed files name, each with a packed file that names it."""
         parts = {
             PurePath(name).name: name for name in self._project.left_out if name in self._hidden
         }

@@ -1,4 +1,13 @@
-"""Pack what runs have printed and written, without what the archive leaves out of the project."""
+"""Pack what runs have printed and written, without what the archive leaves out of the project.
+
+A model may copy its input into its output folder, and the copy would publish a file that was left out.
+So an output stays out if it has the hash of such a file, or the name of a missing one. It also stays
+out if it is excluded or looks like a secret. Whatever else runs derived from a left-out file is
+packed, because quorumlab cannot tell it from other results.
+
+No hash chain covers these files, so their texts can be cleaned of local paths and hidden names. The
+tables of runs cannot be cleaned, see `tables.py`.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +55,8 @@ def publishable(
     """Yield the files that may be packed, and note the others as left out."""
     files, missing = list(files), project.missing
     written = {file.name for file in files}  # the project may have the same from a run by hand
+    # The hashes of left-out files whose copies must stay out too. A file that is only unused is
+    # not private, and a content that is packed under another name is public anyway.
     withheld = {
         file.sha256
         for needs in every
@@ -61,6 +72,7 @@ def publishable(
             yield file
         elif is_secret(file.name, content):
             project.left_out[file.name] = CONFIDENTIAL
+        # All empty files have one hash, so an empty output is no copy.
         elif file.name in missing or (content and hashlib.sha256(content).hexdigest() in withheld):
             project.left_out.setdefault(file.name, COPIED)
         else:

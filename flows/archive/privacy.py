@@ -1,4 +1,14 @@
-"""What must not get into an archive: secrets, and the paths of this machine."""
+"""Recognise two things that must not get into an archive: secrets, and the folders of this machine.
+
+A secret is guessed from the name of a file (`kaggle.json`, `*.pem`) or from its text (a private key, a
+login in an address, `password = "..."`). Such a file is left out whole, since quorumlab never edits
+what runs read. The guess can miss a secret, so the command lists every packed file for the author.
+
+A path gives away the user's name and other projects, and is wrong on the reviewer's machine. In
+quorumlab's own records and in the texts of runs, `LocalPaths` turns `/home/ann/shop/data/a.csv` into
+`data/a.csv`, and `/home/ann/other` into `~/other`. In the model's source and parameters a path stays,
+with a warning, because the run keys cover them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,25 @@
-"""Gather the files of a project for an archive, and note those that must stay out."""
+"""Pack the files of the project, and note for each other file why it stays out.
+
+`needs.py` proposes files, and this module has the last word. There are two kinds of candidates:
+
+- A file whose content the version has stored is packed as the runs had it, even if the author has
+  edited or deleted it since. If versions differ, the folder shows the latest experiment's file, and
+  the other forms are in the archive's `workspace/versions`.
+- Any other file is read from today's folder. If the runs recorded its hash, it must still have that
+  hash (`CHANGED`). It stays out if it lies outside the project (`OUTSIDE`), is hidden or ignored by git
+  (`PRIVATE`), is named by the setting `ignore` (`IGNORED`), or is too large (`LARGE`). Such a file
+  stays out even if runs read it: what an author keeps out of the repository is taken to be private.
+
+A file of either kind stays out if `--exclude` names it (`EXCLUDED`), or if its name or text looks like
+a secret (`CONFIDENTIAL`). `--include` overrules `PRIVATE`, `IGNORED`, `LARGE` and `CONFIDENTIAL`.
+Files that describe the study, such as `conf/` and the licence, are added although no run reads them.
+
+Leaving out a needed file gives a warning. It is an error only for an excluded or confidential file that
+*every* run requires, such as the model's own source file, because nothing could then be repeated.
+
+Example: runs read `data/patients.csv`, which git ignores. It is left out as `PRIVATE` and counts as
+`missing`. With `--include data/patients.csv` it is packed, if it has not changed since the runs.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +72,7 @@ class ProjectFiles:
     """The place in the project of each folder with a model."""
     packed: set[str] = field(default_factory=set)
     left_out: dict[str, str] = field(default_factory=dict)
-    """With the reasons. Only the author may see this."""
+    """The reason for each file that stays out. Only the author may see these names."""
     needed: set[str] = field(default_factory=set)
     """The files that runs are known to need, packed or not."""
     outdated: set[str] = field(default_factory=set)
@@ -97,7 +118,8 @@ class ProjectFiles:
             root = self.store.root_of(version)
             place = "." if root == self.store.start_of(version) else f"models/{root.name}"
             self.roots |= {root: place, version.root: place}
-        # Versions that share runs must still agree in the archive.
+        # Versions that share runs must still agree in the archive. So a file that one version needs
+        # is also taken for every other version that has it with the same meaning.
         wanted = {
             (name, needs.version.meanings.get(name))
             for needs in every
@@ -119,7 +141,11 @@ class ProjectFiles:
                     self.left_out.setdefault(shown, EXCLUDED if is_excluded else why)
 
     def _wanted(self, needs: Needs) -> set[str]:
-        """Return the files to take as runs had them. An unused one is included as it is today."""
+        """Return the files to take as the runs had them.
+
+        An unused file that `--include` names is not among them, unless it has been deleted since.
+        `add_all` takes it as it is today.
+        """
         root = self.store.root_of(needs.version)
         included = {
             name
@@ -168,7 +194,8 @@ class ProjectFiles:
         """Add the single files beyond their version that runs have read."""
         for name, then in needs.inputs.items():
             path, shown = absolute(name, self.source), self.name_of_input(name)
-            if then == MISSING or (shown is None and path.is_relative_to("/usr")):  # the system's
+            # Files below /usr belong to the system, and are not reported as missing.
+            if then == MISSING or (shown is None and path.is_relative_to("/usr")):
                 continue
             if shown is None:
                 shown = path.name if Path(name).is_absolute() else name
@@ -228,6 +255,7 @@ class ProjectFiles:
         around = next((root for root in self.roots if path.is_relative_to(root)), self.source)
         if not path.resolve().is_relative_to(around.resolve()):
             return OUTSIDE
+        # A link with a harmless name may lead to a private file, so both names count.
         names = {str(path.relative_to(around)), str(path.resolve().relative_to(around.resolve()))}
         if any("/." in f"/{name}" for name in names) or ignored_among(around, names):
             return PRIVATE
@@ -246,7 +274,8 @@ class ProjectFiles:
                 write_whole(self.target / name, content)
                 (self.target / name).chmod(0o755 if is_executable else 0o644)
                 self.packed.add(name)
-            if name not in self.needed:  # or one of the experiments lacks its form of the file
+            # A needed file stays noted as left out, since another experiment lacks its form of it.
+            if name not in self.needed:
                 self.left_out.pop(name, None)
             return True
         return False

@@ -1,4 +1,21 @@
-"""Rewrite versions, and what runs noted of them, as if the project had only the archive's files."""
+"""Rewrite versions, and what runs noted about them, as if the project had only the archive's files.
+
+A version lists every file of the author's project with its hash, and each run notes the paths that it
+used. Copied as they are, these records would publish the names of left-out files, and would expect
+files that the reviewer lacks. So each version is *reduced*: it keeps only what the archive shows, and
+its folders become relative. That gives it a new id, which `settings.py` puts into the experiments.
+
+The reduced version keeps the *code hash* of the original, although that hash was computed from more
+files. Run keys contain the code hash, and each hash chain starts from its run key, so a new code hash
+would make every stored run invalid. A run's record of use is computed again for the reduced version,
+so that the reviewer's later experiments still reuse the run.
+
+A missing file whose name is public keeps its hash, so that quorumlab can check a copy that the reviewer
+supplies. A missing secret does not, because a short password could be guessed from its hash.
+
+Example: a version has `shop.py`, `data/prices.csv` and `notes.txt` in `/home/ann/shop`. Its reduced form
+has the first two files, the root `.`, another id and the same code hash.
+"""
 
 from __future__ import annotations
 
@@ -25,17 +42,17 @@ from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 
 class Records:
-    """The versions of an archive. They keep their codes, so runs keep their keys."""
+    """The versions of an archive. They keep their code hashes, so runs keep their keys."""
 
     def __init__(
         self, project: ProjectFiles, every: Sequence[Needs], names: Names, tables: Container[str]
     ) -> None:
-        """`tables` are the files of those that stay out."""
+        """`tables` are the files of the tables that stay out."""
         self._withheld = tables
         self._project, self._names, self._paths = project, names, project.paths
         self._inputs = dict(pair for needs in every for pair in self._kept_inputs(needs))
         self.versions = {needs.version.id: self._reduced(needs) for needs in every}
-        """By the id of the original."""
+        """The reduced versions, by the id of the original."""
         self._contents = [
             (Contents(n.version), Contents(self.versions[n.version.id])) for n in every
         ]
@@ -117,7 +134,7 @@ class Records:
                 yield name, now
 
     def _must_be_the_same(self, name: str) -> bool:
-        """Return whether a missing file keeps its hash. A password could be guessed from that."""
+        """Return whether a missing file keeps its hash. A password could be guessed from its hash."""
         why = self._names.missing.get(name)
         return why not in (None, CONFIDENTIAL) and not is_secret(name, b"")
 

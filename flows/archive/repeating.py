@@ -1,4 +1,18 @@
-"""Execute stored runs again, and compare their numbers with the ledger's."""
+"""Execute the stored runs of an archive again, and compare their numbers with those in the ledger.
+
+1. `sample_of` chooses about 20 finished runs, spread over the points and replicates. Repeating all
+   of them would take as long as the study did.
+2. `repeat` plans those runs from the stored settings, and executes them from their first step in worker
+   processes. They use the archive's stored version of the model with the reviewer's libraries.
+3. `sim_core/runs/same_run.py` compares each run's results, series and tables with the stored ones.
+   Files that the runs write are not compared; that module says why.
+
+The ledger is only read, so a run that differs changes no stored result.
+
+Each run gets an `Agreement`. If `profit` was 1520.0, then 1520.0000000002 is *equal within rounding*,
+and 1520.1 is *different*, as is a run that fails. Comparing ledger heads alone, as `replay` does, would
+call both different, and so could not tell another processor from another model.
+"""
 
 from __future__ import annotations
 
@@ -49,9 +63,9 @@ class Repetition:
     """The runs of an experiment that were repeated."""
 
     libraries: list[str]
-    """Those that differ from the recorded ones."""
+    """The libraries that differ from the recorded ones."""
     runs: list[tuple[Agreement, RunRow, str]] = field(default_factory=list)
-    """Each with its largest difference, in words."""
+    """Each run with its answer, and the reason in words."""
 
 
 def sample_of(rows: Sequence[RunRow], n: int = SAMPLE) -> list[RunRow]:
@@ -59,6 +73,7 @@ def sample_of(rows: Sequence[RunRow], n: int = SAMPLE) -> list[RunRow]:
     points = [list(own) for _, own in groupby(rows, key=lambda row: row.point)]
     chosen = [points[k] for k in _spread(len(points), n)]
     each = math.ceil(n / max(1, len(chosen)))
+    # The shift gives the points different replicates, so that the sample has many seeds.
     return [
         own[(k + shift) % len(own)]
         for shift, own in enumerate(chosen)
@@ -89,6 +104,7 @@ def repeat(
         spec = planned[row.point, row.replicate]
         if row.point not in settings:
             settings[row.point] = _runnable(spec, frozen, found.libraries)
+        # The reviewer's machine may be slower, so the author's time limit does not apply.
         own = {"config": settings[row.point], "run_key": row.run_key, "max_seconds": math.inf}
         specs.append(replace(spec, **own))  # type: ignore[arg-type]
     config, needs = ExecutorConfig(kind="processes"), _largest(settings.values())

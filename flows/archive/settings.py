@@ -1,4 +1,10 @@
-"""Rewrite a stored experiment for another machine. Nothing in its run keys changes."""
+"""Rewrite a stored experiment for the reviewer's machine. Nothing that its run keys cover changes.
+
+The settings of the author's machine, such as servers and executors, get their defaults, and the ledger
+becomes SQLite. Paths become those in the archive, the model points to its reduced version (see
+`records.py`), and the author's Python is forgotten. For example, `calibrate.data=/home/ann/shop/sales.csv`
+becomes `calibrate.data=sales.csv`.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +39,7 @@ FOR_READERS = ("binding", "output", "inputs", "requirements")
 IN_THE_LEDGER = ("calibrate", "design", "uncertainty")
 """The sections whose tables are stored with the experiment."""
 IGNORE = re.compile(r""" ('\+*ignore=(?:'"'"'|[^'])*'?|\+*ignore=\S*)""")
-"""That setting in a recorded command."""
+"""Finds the setting `ignore` in a recorded command. Its rules may name files that are left out."""
 
 
 def named_files(experiment: Experiment) -> list[tuple[str, str, str]]:

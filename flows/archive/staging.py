@@ -1,4 +1,9 @@
-"""Fill the project of an archive, and its workspace."""
+"""Fill a temporary folder with the project of an archive and its workspace.
+
+The order in `stage` matters. Files come first, because only when all of them are packed or left out
+is it known which names must be hidden. Texts of runs, versions and the ledger are written after that,
+without those names. The author's project and ledger are only read.
+"""
 
 from __future__ import annotations
 
@@ -29,20 +34,20 @@ from quorumlab.sim_core.versions.store import VersionStore
 
 
 class Staged(NamedTuple):
-    """What there is to say about the project of an archive."""
+    """What the command must tell the author and the reviewers about the packed project."""
 
     paths: LocalPaths
     lacking: dict[str, str]
-    """What a reviewer needs besides it, with the reasons."""
+    """What a reviewer needs besides the archive, with the reasons. This goes into the archive."""
     listing: list[str]
-    """Like the warnings, it names private files, and is for the author alone."""
+    """The listing and the warnings name private files, so they are only printed for the author."""
     warnings: list[str]
 
 
 def stage(
     ledger: Ledger, experiments: Sequence[Experiment], target: Path, choices: Choices
 ) -> Staged:
-    """Write what experiments need into a new folder. The latest experiment comes first.
+    """Write what experiments need into a new folder. Pass the latest experiment first.
 
     Raises:
         UserError: a choice names no file, or the study cannot do without a file that must stay out.

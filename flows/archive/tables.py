@@ -1,4 +1,10 @@
-"""Choose the tables of runs that an archive may have. Their hashes forbid cleaning them."""
+"""Choose the tables of runs, such as their agents, that an archive may have.
+
+The ledger has the hash of each table, so a cell cannot be cleaned as a printed line can. A table is
+packed whole or not at all. It stays out if a cell has a secret, a local path or a hidden name, or if
+another file with the same rows is left out. It then stays out for all runs, and `records.py` removes
+it from their details, so that `verify` does not report it as lost.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""The `archive` command: pack experiments with all that a stranger needs to repeat them."""
+"""The `archive` command: pack experiments with all that a stranger needs to repeat them.
+
+`flows/archive/__init__.py` explains what goes in and why. This module adds the calibrations that the
+experiments draw from, has the project staged in a temporary folder, and writes the reports again from
+the staged ledger. The author's own reports are not copied, because they may name local paths or be
+older than the runs. A last search of all files warns of local paths that could not be removed, and
+refuses a password among the settings. Only then is the ZIP file written.
+"""
 
 from __future__ import annotations
 
@@ -88,6 +95,7 @@ def archive_experiments(
         warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
         warnings += [*conflicts_among(experiments, place.folder), *unpinned_in(text)]
         container.pack(top, target)
+    # The ZIP file may lie in the project, and must not count as a new input of the model.
     note_own_files(place.folder, [target.absolute()])
     _say(manifest, project.listing, [*project.warnings, *warnings], target, console)
 

@@ -1,4 +1,21 @@
-"""The `reproduce` command: unpack an archive, verify it, and repeat its runs."""
+"""The `reproduce` command: unpack an archive, verify it, and repeat its runs.
+
+It answers two questions. *Verifying* asks whether the stored results are intact, and executes none of
+the author's source code. *Repeating* asks whether the model gives those results on this machine.
+
+1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. A folder
+   that has this archive already is used again, and files that were changed in it are named.
+2. `_faults` recomputes the key and the hash chain of every run, and compares `runs.parquet`, from which
+   readers take the numbers, with the ledger. With a fault or with `--no-run`, the command ends here.
+3. It lists what it will execute, and asks for consent. The list comes from the ledger, because the
+   README and the visible files need not be what runs.
+4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded libraries.
+5. `flows/archive/repeating.py` repeats about 20 finished runs of each experiment, or all with `--all`.
+
+The last line gives the worst answer of any run, such as `identical: all 24 repeated runs`. The exit
+code is 1 if that answer is `different`, or if step 2 found a fault. An author can make up results
+together with their hashes and checksums, so only step 5 shows that the model really gives them.
+"""
 
 from __future__ import annotations
 
