@@ -1,4 +1,12 @@
-"""The command `quorumlab`."""
+"""The command `quorumlab`: its signals, its errors and its exit code.
+
+The first Ctrl-C, or another signal to stop, becomes a `KeyboardInterrupt`, so that the command unwinds
+and its experiment can be resumed. A second Ctrl-C ends the process at once.
+
+Python discards an exception that is raised while a finalizer such as `__del__` runs. A signal that
+arrives at that moment would be lost, and the command would go on. `repeat_lost_stop` notices the
+discarded `KeyboardInterrupt`, and sends the signal again.
+"""
 
 from __future__ import annotations
 

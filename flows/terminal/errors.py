@@ -22,7 +22,7 @@ def show_error(text: str) -> None:
 
 
 def wrapped(line: str, width: int) -> Iterator[str]:
-    """Yield the parts of a long line. An indented one is code, and stays whole."""
+    """Yield the parts of a long line. An indented line is source code, and stays whole."""
     start, words = 0, [] if line.startswith(" ") else WORD.finditer(line)
     for word in words:
         if word.end() - start > width and word.start() > start:

@@ -57,7 +57,7 @@ OF_TABLES = ("kept-as-text",)
 PROVISIONAL_COST = 0.02
 """The share of the time that may go to tables of provisional means."""
 MOST_PROVISIONAL_RUNS = 100_000
-"""Such a table reads every run, and no worker gets a batch meanwhile."""
+"""Larger experiments get no such table, because it reads every run, and no worker gets a batch meanwhile."""
 
 
 @dataclass(slots=True)
@@ -207,7 +207,7 @@ class Terminal(ProgressListener):
             self._open.pop(run_key, None)
             self._n_ended += 1
             self._n_failed += bool(error)
-            if self._has_one_bar and self._known_errors:  # its result tells of all
+            if self._has_one_bar and self._known_errors:  # the study's result reports all failures
                 return
             if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
                 self._known_errors.add(first_line)

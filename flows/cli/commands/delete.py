@@ -124,9 +124,9 @@ def delete_parts(
     *,
     is_for_good: bool = False,
 ) -> None:
-    """Delete all parts; the ledger's rows last, so that the command can be repeated.
+    """Delete all parts of an experiment. The ledger's rows go last, so that the command can be repeated.
 
-    If it `is_for_good`, the workspace's own MLflow does not keep its runs among the deleted ones.
+    With `is_for_good`, the workspace's own MLflow does not even keep the runs among its deleted ones.
     """
     revoke_claims(ledger, name)
     if experiment is not None:

@@ -45,7 +45,7 @@ class Example(NamedTuple):
     """The suggested folder, and the model's name if no folder is given."""
     program: str
     files: dict[str, str]
-    """The template of each file of code or data."""
+    """The template of each source file or data file."""
     question: str
     points: dict[str, str]
     sweep: str
@@ -139,7 +139,7 @@ def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
 
 
 def _defaults(folder: Path, model: str) -> dict[str, str]:
-    """Return the files that make a new project's model its default. Others keep their behaviour."""
+    """Return the files that make a new project's model its default. A project with settings gets none."""
     if any(folder.glob("conf/**/*.yaml")):
         return {}
     return {

@@ -1,4 +1,13 @@
-"""What a SLURM job does: run its experiment until the time is up, and queue itself again."""
+"""What a SLURM job does: run its experiment until the time is up, and queue itself again.
+
+A study may need more time than one allocation has. Shortly before the limit, the job gets SIGUSR1, and
+stops as it would for Ctrl-C. It then asks SLURM to queue it again, and the next allocation resumes the
+experiment. A job that lost a service does the same, if it has stored something first.
+
+Two rules keep a job from queueing itself for ever. It fails if it had the workspace and stored nothing
+in a whole allocation, as when one run without checkpoints takes longer than that. And it gives up after
+20 restarts, or `QUORUMLAB_MAX_RESTARTS`. `flows/slurm` submits jobs and follows them.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +54,7 @@ MORE_TIME = "Raise --time. A long run needs more time, or checkpoints"
 
 
 class _Reporter(Terminal):
-    """Also tells the login host how the job stands."""
+    """Prints the progress, and also writes it into the job's record, which `status` reads on the login host."""
 
     def __init__(self, job: Job) -> None:
         super().__init__(Console(highlight=False))

@@ -1,7 +1,15 @@
-"""The command `reconcile`: resume abandoned experiments, publish results, correct Prefect's records.
+"""The commands `reconcile` and `publish`: bring Prefect, MLflow and abandoned experiments up to date.
 
-An experiment is abandoned if the ledger calls it running and no process works on it. Prefect's worker
-runs it again if it can; otherwise it is resumed here.
+A killed process cannot tell anyone that it has ended. The ledger is the truth, and `find_repairs`
+compares everything else with it:
+
+- An experiment is *abandoned* if the ledger calls it running and no process works on it. If it came
+  from a deployment, its flow run is scheduled again for Prefect's worker. Otherwise it is resumed here.
+  If somebody has cancelled its flow run, it is only marked as interrupted.
+- A flow run that Prefect still has as open gets the state that follows from the ledger.
+- Ended runs that MLflow lacks are published.
+
+`repair` then carries out each `Repair`, and all hash chains are verified at the end.
 """
 
 from __future__ import annotations

@@ -1,4 +1,17 @@
-"""The command `replay`: execute a stored run again, to check or restore it."""
+"""The command `replay`: execute a stored run again, to check it or to restore it.
+
+A run is named by the start of its key. Several experiments may use it (a `Use` each), with different
+attempts or horizons. The *head* is the last hash of a run's chain, and covers all its steps.
+
+- If an attempt is damaged, `_restore` simulates it again. The new rows replace the damaged ones only
+  if they lead to the stored heads, so a restoration never changes a finished result.
+- Otherwise `_compare` simulates each result again, and `sim_core/runs/same_run.py` compares heads and
+  tables without a tolerance. An earlier release may have hashed the same steps in another way, so its
+  runs also agree if all their results are the same.
+
+A replay that gets the stored head also brings back damaged tables, and outputs that the user's folder
+lacks. `replay_script.py` and `replay_debug.py` have the options `--script` and `--pdb`.
+"""
 
 from __future__ import annotations
 
@@ -206,7 +219,7 @@ def find_run(ledger: Ledger, start: str) -> Use:
 
 
 def uses_of(ledger: Ledger, start: str) -> list[Use]:
-    """Return a run in each of its experiments, that of `find_run` last."""
+    """Return a run in each of its experiments. The use that `find_run` prefers comes last."""
     if len(keys := keys_that_begin_with(ledger, start)) != 1:
         raise UserError(
             f"{len(keys)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
@@ -218,7 +231,7 @@ def uses_of(ledger: Ledger, start: str) -> list[Use]:
 
 
 def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
-    """Return a stored run as today's code would plan it, but with its stored key."""
+    """Return a stored run as this release would plan it, but with its stored key."""
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
     asked = method_of(config).stored_round(points, [row])

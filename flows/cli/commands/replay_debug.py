@@ -77,7 +77,7 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     console.print(for_terminal(about))
     say_what_is_shared(settings, "the debugger", console)
     console.print(f"paths below {loaded.checkout.top} are in that copy", style="dim", markup=False)
-    loaded.end_process()  # its import may hold a lock
+    loaded.end_process()  # the model's import may hold a lock that the debugged run needs
     loaded.checkout.reset()
     loaded.checkout.edit(request.get("edits", {}))
     exit_code = _execute(script, loaded, environment)
@@ -89,7 +89,10 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:
-    """Return settings with a new version. Its process, which only describes the model, never stops."""
+    """Return settings with a version of today's files.
+
+    The model's process only describes the model and has no terminal, so it must ignore `breakpoint()`.
+    """
     job = stored.hydra.job
     job = job.model_copy(update={"env_set": job.env_set | {"PYTHONBREAKPOINT": "0"}})
     changes = {"workspace": workspace, "program": moved_program(stored.program, workspace)}
@@ -102,7 +105,7 @@ def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSet
 def _execute(script: str, loaded: LoadedModel, environment: dict[str, str]) -> int:
     file, cwd = loaded.checkout.own_folder / "run.py", loaded.checkout.cwd
     file.write_text(script, "utf-8")
-    debugger = shutil.copy(DEBUGGER, file.parent)  # its neighbours would hide modules of Python
+    debugger = shutil.copy(DEBUGGER, file.parent)  # beside it, our inspect.py would hide Python's
     command = [loaded.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
     before = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
     try:
