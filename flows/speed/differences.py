@@ -59,7 +59,7 @@ def expect_own_files(new: Subject, old: Subject) -> None:
     """Check that the earlier version's runs so far have not reached today's changed files.
 
     Raises:
-        UserError: they have, so today's code would be compared with itself.
+        UserError: the runs have reached them, so today's files would be compared with themselves.
     """
     checkout, today = old.loaded.checkout, new.loaded.checkout.version.meanings
     before, command = checkout.version, "" if old.is_python else old.settings.program

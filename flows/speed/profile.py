@@ -20,7 +20,7 @@ from quorumlab.sim_core.user_models.speed.stacks import Share
 from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
 
 SAMPLES, SAMPLING_SECONDS = 3, 30.0
-"""Plain runs give the times. Of long ones, there are fewer."""
+"""The times come from this many runs without a profiler, or from fewer once these seconds are over."""
 SHOWN = 8
 SMALLEST_SHARE, SMALLEST_BYTES = 0.005, 10 * 2**10
 NOTABLE_SHARE, NOTABLE_BYTES = 0.2, 2**20

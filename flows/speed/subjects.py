@@ -45,7 +45,7 @@ class Reference:
     earlier: Earlier
     overrides: Sequence[str] = ()
     points: Sequence[Mapping[str, Any]] = ()
-    """Of an experiment: the settings of each of its points."""
+    """If the reference is an experiment, the settings of each of its points."""
 
     @property
     def has_draws(self) -> bool:
@@ -75,7 +75,7 @@ def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     """Return the runs with which a study of a user's model begins.
 
     Raises:
-        UserError: it is of another model, or cannot be planned.
+        UserError: the study is of another model, or cannot be planned.
     """
     if config.model != EXTERNAL.name:
         raise UserError(

@@ -1,4 +1,18 @@
-"""Compare today's version of a model with an earlier one: in speed, and in results."""
+"""Compare today's version of a model with an earlier one: in speed, and in results.
+
+`compare_speed` takes *pairs*: a sample of each version with the same seed. It takes at least 6 and at
+most 40, and stops in between when the interval of the ratio is narrow, or when after 10 pairs it lies on
+one side of the threshold. It stops only after an even number, so that each version was first equally
+often. If every run of an experiment would repeat a warm-up, the verdict includes that warm-up.
+
+`compare_results` executes both versions with those seeds, and stops at the first seed that differs.
+A difference need not come from the edit: a log file may hold the time of day. So each version is then
+executed once more, and whatever differs from its own repetition is *unsteady*. Unsteady things, and
+others that could not be compared, are named, and the results are then not called identical:
+
+    Not compared, because it differs between two runs of one version with one seed: the file log.txt.
+    All other results are identical. Compared with 6 seeds: fish, the table boats.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +75,7 @@ class Speed:
 
     @property
     def without_warm_up(self) -> Change | None:
-        """The same in a warm process, where that is another question."""
+        """The change in a warm process, or None if `change` includes no warm-up anyway."""
         warm = self.turns.warm
         return self._change(warm) if self.counts_warm_up and warm else None
 

@@ -1,4 +1,4 @@
-"""After a change of the model's code, time a night's version beside that of its reference.
+"""After a change of the model's source code, time a night's version beside that of its reference.
 
 The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
 the nights of a study measure the same ones. When the time is over, the run at hand is stopped, and
@@ -50,7 +50,7 @@ from quorumlab.tasks.read_table import ENDINGS
 MAX_POINTS = 8
 """Of more points, this many are timed, evenly spread from the first to the last."""
 FEWEST_RUNS = 6
-"""A trial of each version, and the two pairs that an interval needs."""
+"""A point needs time for this many runs: one to try each version, and the two pairs of an interval."""
 
 
 class _NotTimed(Exception):
@@ -78,10 +78,10 @@ def with_speed(
     log: Callable[[str], object],
     clock: Callable[[], float] = time.monotonic,
 ) -> Night:
-    """Return a night that also says how the speed has changed, if the code of its model has.
+    """Return a night that also says how the speed has changed, if the source code of its model has changed.
 
     A night also times its model if the study has got another budget, to decide what was left open.
-    Its results have their verdict already, so a comparison that fails becomes a note.
+    The night's results have their verdict already, so a timing that fails only becomes a note.
     """
     if night.reference is None:
         return night
@@ -91,6 +91,7 @@ def with_speed(
         if then is None or now is None:
             return night
         changed = _changed_files(then, now)
+        # Only data files have changed. The work is then another, so tonight becomes the reference.
         if changed and all(name.lower().endswith(ENDINGS) for name in changed):
             return night.model_copy(update={"speed_held": {}})
         asked = config.comparison.timing_seconds

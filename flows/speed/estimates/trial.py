@@ -108,7 +108,7 @@ class _Observer:
 
 
 def warm_up(spec: RunSpec) -> None:
-    """Load or compile a model's code, which a worker does only once."""
+    """Load or compile a model, which a worker does only once."""
     spec.model.check(spec.config)
     if Rehearsing.of(spec.model).is_first_step_slow:
         simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())

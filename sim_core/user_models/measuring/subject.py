@@ -31,7 +31,7 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.speed.timings import QUICK_SECONDS, Run, Sample
 
 SECOND_RUN_BELOW = 20.0
-"""Of a run of more seconds, the warm-up is not worth a second run."""
+"""A run of more seconds gets no second run, because knowing its warm-up is not worth that time."""
 REPEAT_SECONDS = 0.05
 """A quick second run is repeated for this long."""
 SLOWDOWN = 20
@@ -61,7 +61,7 @@ class _UnrecordedRun(ExternalRun):
 
 @dataclass
 class Subject:
-    """Its runs are numbered from 0. Each is executed in an unchanged copy of its version."""
+    """What is measured. Its runs are numbered from 0, and each starts in an unchanged copy of the version."""
 
     loaded: LoadedModel
     runs: Sequence[RunSpec]
@@ -78,7 +78,7 @@ class Subject:
 
     @property
     def settings(self) -> ExternalSettings:
-        """Those of its first run."""
+        """The settings of its first run."""
         return self._run(0)[0]
 
     @property
@@ -115,7 +115,7 @@ class Subject:
 
     @property
     def can_run_twice(self) -> bool:
-        """Whether a process can execute a second run. Not if each run needs its own files."""
+        """Whether a process can execute a second run. It cannot if each run needs its own files."""
         is_called = self.is_python and binding_of(self.settings).kind != "script"
         return is_called and not (self.settings.parameter_file or self.settings.templates)
 

@@ -1,4 +1,13 @@
-"""Where the time of a run goes: by py-spy's samples, or by cProfile where py-spy may not attach."""
+"""Where the time of a run goes: by py-spy's samples, or by cProfile where py-spy may not attach.
+
+py-spy looks at the stack from outside, so it knows lines and hardly slows the model. Stacks from before
+and after the run, such as those of imports, are dropped. A short run gives few stacks, so further
+processes are sampled until there are about 400.
+
+cProfile knows no lines, and only the time of each pair of caller and callee. `_paths` builds stacks from
+those pairs by assuming that a function spends its time alike for all callers. If `a` accounts for a
+quarter of the time of `f`, then the stack `a, f, g` gets a quarter of the time that `f` spends in `g`.
+"""
 
 from __future__ import annotations
 

@@ -9,12 +9,12 @@ from typing import NamedTuple
 
 
 class Frame(NamedTuple):
-    """A place in the code."""
+    """A place in the source code."""
 
     function: str
     """With its class, such as `Wolf.step`."""
     file: str
-    """From the project, or from the folder of libraries."""
+    """The path from the project, or from the folder of libraries."""
     is_own: bool
     """Whether it is the user's code, and no library."""
     line: int = 0
@@ -42,9 +42,9 @@ class Share(NamedTuple):
 
     frame: Frame
     own: float
-    """With the libraries that it calls, but without other functions of the user's."""
+    """Its weight with the libraries that it calls, but without other functions of the user's."""
     total: float
-    """With all that it calls."""
+    """Its weight with all that it calls."""
 
 
 def functions(stacks: Stacks) -> list[Share]:

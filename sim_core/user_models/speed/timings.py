@@ -1,4 +1,21 @@
-"""Samples of a model's time, and which of their figures can be compared."""
+"""Samples of a model's time, and which of their figures can be compared.
+
+A stopwatch around one run measures three things at once: the model, its warm-up (such as compiling,
+or filling a cache), and other programs on the machine. This module takes them apart.
+
+A `Sample` comes from one new interpreter, which imports the model, executes a *first* (cold) run, and
+perhaps a *second* (warm) one. The second run has the next seed, so that no cache has its answers. The
+next sample executes that seed as its first run, so each seed is seen both cold and warm. If both give
+the same results, their difference in time is the *warm-up*. If they do not, the first run has changed
+some state, and second runs are not used.
+
+    sample 0:  seed 0 cold 2.5 s,  seed 1 warm 0.5 s
+    sample 1:  seed 1 cold 2.4 s,  seed 2 warm 0.6 s      the warm-up of seed 1 is 1.9 s
+
+The time in which a run was ready but had no processor is subtracted. That is wrong for a model with
+threads or processes of its own, which may have kept itself waiting. `Turns` therefore subtracts it for
+all subjects or for none, so that versions that are compared are measured in the same way.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +30,7 @@ WARM_UP_SHARE, WARM_UP_SECONDS = 0.15, 0.001
 """A smaller warm-up, as a share of a run or in seconds, cannot be told from noise."""
 OTHERS_SHARE = 0.05
 N_TRIED_TWICE = 3
-"""The samples that always have a second run. Later ones have it only if it was of use."""
+"""This many samples always try a second run. Later samples do so only if the warm times are used."""
 SLOWER_STEPS = 1.3
 """Late steps count as slower if they take this many times as long as early ones, in every sample."""
 
@@ -27,14 +44,14 @@ class Run:
     """The time that its main thread was ready, but had no processor."""
     cpu: float
     other_cpu: float
-    """Of other threads and processes."""
+    """The processor time of other threads and processes."""
     peak_mb: float
     has_children: bool = False
     results: str = ""
-    """A hash."""
+    """A hash of the run's results."""
     n_steps: int = 0
     early_step: float | None = None
-    """The median of the first quarter of its steps."""
+    """The median seconds of a step in the first quarter of the run."""
     late_step: float | None = None
 
     @property
@@ -155,7 +172,7 @@ class Turns:
 
     @property
     def timings(self) -> list[Timing]:
-        """One for each subject. The wait for a processor counts if any may have caused it itself."""
+        """A timing for each subject. Waiting for a processor counts if any run may have caused it itself."""
         runs = (run for own in self.samples for each in own for run in (each.first, each.second))
         is_alone = all(run.is_alone for run in runs if run is not None)
         return [Timing(own[: self.n], discounts_waiting=is_alone) for own in self.samples]
@@ -175,7 +192,10 @@ class Turns:
 
     @property
     def warm_up_grows(self) -> bool:
-        """Whether the warm-up differs much between the subjects. It is then their work, which a cache keeps."""
+        """Whether the warm-up differs much between the subjects.
+
+        It is then part of the model's work, which a cache spares the second run, and must not be left out.
+        """
         warm_ups = [each.warm_up or 0.0 for each in self.timings]
         runs = [median(times) for times in self.warm or self.cold]
         return max(warm_ups) - min(warm_ups) > max(min(warm_ups), max(runs) / 2)

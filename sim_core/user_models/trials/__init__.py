@@ -1,1 +1,15 @@
-"""Try a model before its runs, and check one of them."""
+"""Short extra executions of a user's model, which catch a wrong guess before it spoils a study.
+
+quorumlab runs models that were not written for it, so it has to guess how to call, seed and read them.
+A signature does not tell everything, so the model is executed too:
+
+1. Before the runs, `first_steps.py` makes *the trial of the model*. A few steps show, for example,
+   whether its attribute `running` says when it ends. `detection/detect.py` decides from what they show.
+2. `intervention.py` makes the model once, to see that it has what an intervention will change.
+3. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
+4. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs.
+
+The first three are *protected*: the model is stopped before it changes a file outside its private
+copy. If the model fails in them, the experiment still starts, since the runs will show a true failure
+with a full error. The side of the model's process is in `model_process/trials`.
+"""

@@ -1,4 +1,22 @@
-"""Check one run of a model independently: by a plain script, and by the model's own way to run."""
+"""The check of the seed: repeat one run of an experiment independently, and warn if it differs.
+
+Reusing, resuming and pairing runs all assume that a run's seed decides its numbers, and that quorumlab
+gets the numbers that the model gives by hand. Executing the run again in the same way would repeat any
+mistake of quorumlab's. So the run is repeated by a *plain script* (`sim_core/user_models/script`), which
+seeds, steps and reads the model with source code of its own, in a new interpreter. A plain command
+is simply started again.
+
+1. While the run is executed, `Check.note` keeps its first steps: those of the first 5 seconds.
+2. At its end, `Check.verdict` has the script repeat those steps. The script repeats the whole run if
+   that was as short, or if the steps lack a metric and the run took at most a minute.
+3. `sim_core/runs/same_run.py` compares the numbers, without a tolerance.
+4. A class may have its *own way* to run, a method such as `run()`, while quorumlab calls `step()`. After
+   a short run that method is tried too, because it may do more than call `step()`.
+
+There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
+with the same seed differ in wait (0.5 and 51.53)". Or the seed is *unchecked*, with a warning too,
+because the script failed or the repeated steps had no value of some metric. No verdict fails the run.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +49,7 @@ from quorumlab.sim_core.user_models.steps import one_by_one
 Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Request], Generator[Response]]
 REPEATED_SECONDS = 5.0
-"""Of a longer run, only the steps of this time are repeated."""
+"""If a run takes longer, only the steps that it took in this time are repeated."""
 WHOLE_SECONDS = 60.0
 """A run of up to this time is repeated as a whole, if those steps lack one of its metrics."""
 UNCHECKED = Doubt(
@@ -65,7 +83,7 @@ class Check:
     ) -> None:
         """A resumed run passes its first steps from before its checkpoint.
 
-        If it `is_follower`, it starts from another run's warm-up, which the script simulates too.
+        With `is_follower`, the run starts from another run's warm-up, which the script simulates too.
         """
         self._is_follower, self._change_step = is_follower, settings.intervention.get("step")
         self._settings, self._replicate, self._loaded = settings, replicate, loaded
@@ -214,6 +232,7 @@ class Check:
 
 
 def _defined(*readings: Values) -> set[str]:
+    """Return the metrics that have a value. Two undefined values agree, but say nothing about the seed."""
     return {k for each in readings for k, v in each.items() if v is not None and v == v}
 
 

@@ -1,4 +1,13 @@
-"""Try a model once for each version, and remember what that has shown."""
+"""The trial of a model: execute a few steps once for each version, and remember what they have shown.
+
+What a trial shows is a `FirstLook`, which becomes part of the model's binding. All points of a version
+should be run in the same way, so `trial_of` takes the first *clear* trial for all of them, also one that
+an earlier experiment has stored. A trial is not clear if the model fails, or if it leaves open when the
+model collects its data. Then the next point is tried, up to `MAX_TRIALS`.
+
+A parameter that a design, search or calibration will vary has no value yet. `_with_factors` gives it
+one, so that a model without a default for it can be tried.
+"""
 
 from __future__ import annotations
 
