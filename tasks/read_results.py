@@ -84,7 +84,8 @@ def read_plain_results(
 ) -> Outcome:
     """Do what `read_results` does, for a user's own flow: the metrics of each run are a dictionary.
 
-    Such a flow may pass them to `json` or to pandas. quorumlab's flows keep them in columns, to save memory.
+    Such a flow may pass them to `json` or to pandas. quorumlab's own flows keep them in columns,
+    which take less memory.
     """
     outcome = read_results(session, report, effort)
     records = outcome.results.records

@@ -75,7 +75,7 @@ def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:
-    """Return whether that library evaluates the ledger's rules. `orchestrator=none` skips it, to start quickly."""
+    """Return whether that library checks the ledger. `orchestrator=none` skips it for a quick start."""
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 
 

@@ -277,7 +277,7 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
 
 
 def _is_same_version(settings: dict[str, Any], own: dict[str, Any]) -> bool:
-    """Return whether settings have a model's code and files. The same code hash may stand for other files."""
+    """Return whether settings have a model's code and files. Equal code hashes do not prove that."""
     given, today = (version_of(Path(own["workspace"]), each) for each in (settings, own))
     has_other_files = given is not None and today is not None and given.meanings != today.meanings
     return bool(settings["code"] == own["code"]) and not has_other_files
