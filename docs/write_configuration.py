@@ -123,7 +123,7 @@ def group(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
         yield f"The default is `{name}={chosen}`. The [other choices]({DESCRIBED[name]}) are {choices}."
     else:
         yield "\n".join(
-            f"- `{name}={stem}`{' (default)' * (stem == chosen)}: {first_comment(path)}"
+            f"- `{name}={stem}`{' (default)' if stem == chosen else ''}: {first_comment(path)}"
             + (f" Here {', '.join(others[stem])}." if stem in others else "")
             for stem, path in files.items()
         )
@@ -209,7 +209,9 @@ class Row(NamedTuple):
     def __str__(self) -> str:
         """Return the row as Markdown."""
         meaning = f"{self.of}: {self.meaning}" if self.of else self.meaning
-        cells = [f"`{self.key}`", self.default, meaning + f" ({self.allowed})" * bool(self.allowed)]
+        if self.allowed:
+            meaning += f" ({self.allowed})"
+        cells = [f"`{self.key}`", self.default, meaning]
         return f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in cells)} |"
 
 

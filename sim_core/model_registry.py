@@ -82,7 +82,8 @@ def load_model(name: str) -> Model:
 def _checked(name: str, entry: EntryPoint) -> Model:
     """Load an entry point, and check that it is a model that the engine can use as it is meant."""
     model: Model = entry.load()
-    if (problem := _problem_of(model, name)) is not None:
+    problem = _problem_of(model, name)
+    if problem is not None:
         raise ConfigurationError(f"model={name!r}: {entry.value} {problem}", subjects=("model",))
     return model
 
@@ -178,7 +179,8 @@ def expect_storable(model: Model) -> None:
     Raises:
         ConfigurationError: the model defines a kind of its own.
     """
-    if unknown := [kind.name for kind in OwnEntries.of(model).entries if kind not in entry_kinds()]:
+    unknown = [kind.name for kind in OwnEntries.of(model).entries if kind not in entry_kinds()]
+    if unknown:
         raise ConfigurationError(
             f"model={model.name}: the ledger has no table for its entries {listed(unknown)}. Remove "
             "`entries` from the model, and return the values of each step in Progress.metrics",
@@ -201,9 +203,13 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
                 "If the model reports a metric of this name, declare it under metrics",
                 key=key,
             )
-    for text in directed(names) if found.metrics else ():
-        name = text if text in known or not (passes := parse_threshold(text)) else passes.metric
-        if name in known or (expression := parse_expression(name, found.series)) is None:
+    if not found.metrics:
+        return
+    for text in directed(names):
+        threshold = None if text in known else parse_threshold(text)
+        name = threshold.metric if threshold else text
+        expression = None if name in known else parse_expression(name, found.series)
+        if expression is None:
             expect_known("metric", [name], sorted(known), key)
         elif found.series:
             expect_known("series", [expression.series], found.series, key)

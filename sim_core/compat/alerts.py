@@ -32,7 +32,8 @@ class OldReceivers:
             ConfigurationError: an address is not one of the web.
         """
         self._experiment, self._key = experiment, os.environ.get(PAGERDUTY_KEY)
-        self._urls = {WEBHOOK: url} if (url := os.environ.get(WEBHOOK)) else {}
+        webhook = os.environ.get(WEBHOOK)
+        self._urls = {WEBHOOK: webhook} if webhook else {}
         if self._key:
             self._urls[PAGERDUTY_URL] = os.environ.get(PAGERDUTY_URL, PAGERDUTY)
         for variable, address in self._urls.items():

@@ -360,7 +360,8 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
         ConfigurationError: the model uses a key that every experiment has.
     """
     common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
-    if taken := sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common):
+    taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
+    if taken:
         raise ConfigurationError(
             f"{settings.__name__}.{taken[0]}: quorumlab uses this key itself. Rename the setting"
         )

@@ -20,7 +20,8 @@ def _checked(seeds: object) -> object:
     for seed in seeds:
         if type(seed) is not int or not 0 <= seed < 2**63:
             raise ValueError(f"{shortened(repr(seed))} is not a whole number from 0 to 2**63 - 1")
-    if repeated := [seed for seed, n in Counter(seeds).items() if n > 1]:
+    repeated = [seed for seed, n in Counter(seeds).items() if n > 1]
+    if repeated:
         raise ValueError(
             f"{repeated[0]} is repeated, so one run would count as several. List each seed once"
         )

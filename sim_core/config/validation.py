@@ -58,7 +58,8 @@ class OwnExpectation(Frozen):
         if self.is_about_columns:
             return []
         names = [self.kwargs.get(key) for key in ("column", "column_A", "column_B")]
-        if isinstance(several := self.kwargs.get("column_list"), list):
+        several = self.kwargs.get("column_list")
+        if isinstance(several, list):
             names += several
         names += _columns_of_condition(self.kwargs.get("row_condition"))
         return list(dict.fromkeys(str(name) for name in names if name is not None))

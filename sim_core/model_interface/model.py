@@ -111,7 +111,7 @@ class Model(ABC):
 @cache
 def _version_of_package(module: str, model: str) -> str:
     try:
-        code = code_hash(package_folder(module))
+        source_hash = code_hash(package_folder(module))
     except (OSError, SyntaxError, UnicodeError) as error:
         raise PluginError(
             f"model={model}: its sources cannot be read to compute run keys: {error}. Install it "
@@ -122,4 +122,4 @@ def _version_of_package(module: str, model: str) -> str:
     entries = entry_points(group=ENTRY_POINTS)
     ours = (each for each in entries if each.name == model or each.module.partition(".")[0] == top)
     libraries = dict(pair for each in ours for pair in library_versions(each.dist).items())
-    return content_hash([code, libraries, version("numpy")])
+    return content_hash([source_hash, libraries, version("numpy")])

@@ -193,7 +193,10 @@ def _restored(saved: Arrays) -> State:
     state = {}
     for key, array in saved.items():
         kind, _, name = key.partition(":")
-        state[name] = (
-            array.item() if kind == NUMBER else array[()] if kind == SCALAR else array.copy()
-        )
+        if kind == NUMBER:
+            state[name] = array.item()
+        elif kind == SCALAR:
+            state[name] = array[()]
+        else:
+            state[name] = array.copy()
     return state

@@ -52,7 +52,8 @@ def as_table(rows: Sequence[Row]) -> list[Row] | None:
     Raises:
         UserError: it was cut off or edited, so that its parts do not fit together.
     """
-    if not (lines := _from_the_run_numbers(rows)):
+    lines = _from_the_run_numbers(rows)
+    if not lines:
         if any(row[1:] and row[0] in LENGTHS and row[1].isdigit() for row in rows):
             raise UserError(f"it lacks the row {RUN}. {AS_WRITTEN}")
         return None

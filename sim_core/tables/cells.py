@@ -85,7 +85,7 @@ class Cells:
     @property
     def how(self) -> tuple[str, ...]:
         """The notes, and the decimal sign if it is a comma."""
-        return (*self.notes, *["decimal commas"] * (self.decimal == ","))
+        return (*self.notes, "decimal commas") if self.decimal == "," else self.notes
 
     @property
     def names(self) -> list[str]:
@@ -183,7 +183,8 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     given = list(given)
     rows = [_trimmed(row) for row in given]
     notes = []
-    if table := as_table(rows):
+    table = as_table(rows)
+    if table:
         given, rows = table, [_trimmed(row) for row in table]
         notes.append("spreadsheet output, with the rows that its table output would have")
     start = _header_index(rows, keys)
@@ -202,7 +203,8 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     if _has_row_names(header, list(data.values())):
         header = ["", *header]
     header += [""] * (min(width, max(map(len, data.values()), default=0)) - len(header))
-    if long := next((n for n, row in data.items() if len(row) > len(header)), None):
+    long = next((n for n, row in data.items() if len(row) > len(header)), None)
+    if long:
         raise UserError(
             f"data row {long} has more cells than the header. Check for decimal commas, and give "
             "every column a name"

@@ -110,15 +110,17 @@ def _in_order(cells: Sequence[str], order: str) -> list[datetime]:
     days, clocks = [], []
     for cell in map(str.lower, cells):
         clock = CLOCK.search(cell)
-        if (day := _day(cell[: clock.start()] if clock else cell, order)) is None:
+        day = _day(cell[: clock.start()] if clock else cell, order)
+        if day is None:
             return []
         days.append(day)
         hours, minutes, seconds, half = clock.groups() if clock else ("0", "0", None, None)
-        hour = int(hours) % 12 + 12 * (half == "pm") if half else int(hours)
+        hour = int(hours)
+        if half:  # 12 am is midnight, and 12 pm is noon
+            hour = hour % 12 + (12 if half == "pm" else 0)
         clocks.append(timedelta(hours=hour, minutes=int(minutes), seconds=int(seconds or 0)))
-    if all(re.fullmatch(r"[^\W\d]+\W*\d\d?", cell) for cell in cells) and len(
-        {d[1] for d in days}
-    ) < min(len(days), 12):
+    are_month_and_number = all(re.fullmatch(r"[^\W\d]+\W*\d\d?", cell) for cell in cells)
+    if are_month_and_number and len({month for _, month, _ in days}) < min(len(days), 12):
         return []  # Mar 20 and Mar 21 are days without a year
     years = _full_years({year for year, _, _ in days})
     try:
@@ -134,7 +136,8 @@ def _day(text: str, order: str) -> Day | None:
     if quarter := re.fullmatch(r"(\d{4})\W*q([1-4])|q([1-4])\W*(\d{4})", text):
         return int(quarter[1] or quarter[4]), 3 * int(quarter[2] or quarter[3]) - 2, 1
     digits = [word for word in words if word.isdecimal()]
-    if names := [word for word in words if word not in digits]:
+    names = [word for word in words if word not in digits]
+    if names:
         is_yearless = len(digits) == 1 and len(digits[0]) <= 2 and words[0] == digits[0]
         return None if is_yearless else _with_name(names, digits)
     if len(digits) == 1:

@@ -108,8 +108,10 @@ def _delimited(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:
     else:
         separator = _separator(text[:HEAD_CHARACTERS])
     rows = rows_within(_rows(text, separator), max_rows)
-    if text.count('"') % 2 and (broken := [r for r in rows if "\n" in "".join(r).strip()]):
-        raise UserError(f"a quote in line {rows.index(broken[0]) + 1} is not closed. Remove it")
+    if text.count('"') % 2:  # csv would read the lines after an open quote as one cell
+        for number, row in enumerate(rows, 1):
+            if "\n" in "".join(row).strip():
+                raise UserError(f"a quote in line {number} is not closed. Remove it")
     cells = cells_of_rows(rows, keys)
     name = SEPARATOR_NAMES.get(separator, repr(separator))
     notes = () if separator == "," else (f"separated by {name}",)

@@ -48,11 +48,13 @@ def with_keys(cells: Cells, layout: Layout, roles: Roles) -> tuple[Cells, list[s
         if not layout.has_optional_settings:
             expect_none_as_a_value(frame, name, roles.runs)
     for name in roles.seeds:
-        if (is_empty := frame[name] == "").any():
+        is_empty = frame[name] == ""
+        if is_empty.any():
             raise UserError(
                 f"column {name!r} has no value in row {is_empty.idxmax()}: fill it in, or remove the row"
             )
-    if with_none := [name for name in roles.points if (frame[name] == "").any()]:
+    with_none = [name for name in roles.points if (frame[name] == "").any()]
+    if with_none:
         notes.append(f"an empty cell of {listed(with_none)} is the value {UNSET}")
     for name in (*roles.points, *roles.seeds):
         tidy = canonical if name in roles.seeds else lambda cell: _level(cell, cells.decimal)
@@ -78,7 +80,8 @@ def _of_points(frame: pd.DataFrame, layout: Layout, roles: Roles) -> tuple[pd.Da
         lacking = is_unset[roles.seeds].any(axis=1)
         if layout.has_parents:
             lacking |= is_unset.all(axis=1)
-        if n := int((lacking & ~is_dropped).sum()):
+        n = int((lacking & ~is_dropped).sum())
+        if n:
             names = listed(roles.seeds or roles.points)
             notes.append(f"left out: {n_runs(n)} without {names}, such as the parent of a sweep")
         is_dropped |= lacking

@@ -39,7 +39,8 @@ def number_in(cell: str, decimal: str) -> float | None:
     >>> number_in("1.234,5", ","), number_in("83.3 %", "."), number_in("0,833", ".")
     (1234.5, 0.833, None)
     """
-    if (text := plain_number(cell, decimal)) is None:
+    text = plain_number(cell, decimal)
+    if text is None:
         return None
     return float(Decimal(text) / 100) if cell.endswith("%") else float(text)
 

@@ -126,9 +126,9 @@ def expect_single_runs(cells: Cells, request: Request) -> None:
     Raises:
         UserError: a column names such statistics.
     """
-    for name in (
-        () if request.runs == (ROW,) else (n for n in cells.names if n not in cells.numeric)
-    ):
+    if request.runs == (ROW,):
+        return
+    for name in (n for n in cells.names if n not in cells.numeric):
         words = cells.frame[name].head(SAMPLE).unique().tolist()
         found = named(layouts.STATISTICS, words)
         is_mostly = len(found) > 1 and 2 * len(found) > len(words)
@@ -170,5 +170,6 @@ def _without_aliases(shape: Structure, names: Sequence[str]) -> list[str]:
     preferred = sorted(names, key=lambda n: (-shape.n_groups([n]), not named(layouts.POINTS, [n])))
     kept: list[str] = []
     for name in preferred:
-        kept += [name] if shape.varies(name, kept) else []
+        if shape.varies(name, kept):
+            kept.append(name)
     return [name for name in names if name in kept]

@@ -90,7 +90,8 @@ class _Table:
             else self.cells.frame
         )
         of_runs = Structure(rows, self.cells.decimal)
-        if not (found := [name for name in fixed if of_runs.is_planned(name, points)]):
+        found = [name for name in fixed if of_runs.is_planned(name, points)]
+        if not found:
             return []
         what = f"runs of one point differ in {listed(found)}, which may be a setting"
         if self.request.points:
@@ -156,16 +157,11 @@ class _Table:
             is_new = shape.varies(name, [*keys, *members, *found])
             is_few = 2 * shape.n_groups([name]) <= len(self.cells.frame)
             is_setting = name in self.roles.settings and not shape.is_shuffled(name, keys)
-            if (
-                is_new
-                and is_few
-                and (is_setting or shape.recurs(name, keys) or self._recurs_by_seed(name, keys))
-            ):
-                found += (
-                    []
-                    if named(layouts.IDENTIFIERS, [name]) and "id" not in name.lower()
-                    else [name]
-                )
+            is_bookkeeping = named(layouts.IDENTIFIERS, [name]) and "id" not in name.lower()
+            if not is_new or not is_few or is_bookkeeping:
+                continue
+            if is_setting or shape.recurs(name, keys) or self._recurs_by_seed(name, keys):
+                found.append(name)
         return found
 
     def _recurs_by_seed(self, name: str, keys: Sequence[str]) -> bool:
@@ -180,8 +176,9 @@ class _Table:
             is_repeated = not roles.seeds and not shape.is_key([*points, *roles.runs])
             doubt = f"{steps[0]} counts steps" if steps else "they belong together"
             text = f"each row counts as an independent run. If {doubt}, the verdicts are wrong"
-            same = f"some rows of a point have the same {listed(roles.runs)}, but " * is_repeated
-            return Reading(warnings=[same + text] if steps or is_repeated else [])
+            if is_repeated:
+                text = f"some rows of a point have the same {listed(roles.runs)}, but {text}"
+            return Reading(warnings=[text] if steps or is_repeated else [])
         inner = [name for name in self.free if shape.varies(name, points)]
         counters = [n for n in inner if shape.is_key([*points, n]) and self._is_counter(n)]
         groups = [n for n in inner if not shape.is_key([*points, n]) and self._is_group(n)]
@@ -189,7 +186,8 @@ class _Table:
         # Every column follows from one that never repeats, and such a one pairs no runs.
         shared = [name for name in counters if is_crossed and not shape.is_key([name])]
         copies = [n for n in inner for c in shared if not shape.varies(n, [c])]
-        if doubt := self._why_not_independent(inner, [*counters, *copies], groups):
+        doubt = self._why_not_independent(inner, [*counters, *copies], groups)
+        if doubt:
             choices = {}
             if self.request.columns and not self.request.seeds:
                 choices["if each row is an independent run of all variants, on the same inputs"] = (
@@ -243,7 +241,8 @@ class _Table:
         results = [name for name in self.results if name not in (*counters, *groups)][:MAX_TESTED]
         if self.roles.declared or self.cells.settings:
             return ""  # the tool says what a run is
-        if members := [name for name in inner if shape.is_member(name)]:
+        members = [name for name in inner if shape.is_member(name)]
+        if members:
             return f"{members[0]} suggests that the rows are parts of one run, and no column numbers the runs"
         steps = named(layouts.STEPS, inner) or named(layouts.COUNTERS, counters)
         is_step = steps and (named(layouts.STEPS, steps) or not self.request.points)
@@ -256,8 +255,9 @@ class _Table:
         for name in groups:
             if any(shape.has_clusters(result, points, name) for result in results):
                 return f"rows with the same {name} are more alike than others"
-        if name := next((n for n in results if not groups and shape.follows_itself(n, points)), ""):
-            return f"{name} in each row is close to the row before, as in the steps or the queue of one run"
+        for name in results:
+            if not groups and shape.follows_itself(name, points):
+                return f"{name} in each row is close to the row before, as in the steps or the queue of one run"
         return ""
 
     def _command(

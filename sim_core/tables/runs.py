@@ -93,7 +93,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
             numbers_of(cells.frame[name], cells.decimal)  # names the cell that is no number
     reading = reading_of(cells, roles, request)
     results, presumed = _results(cells, roles, reading)
-    if not (metrics := list(request.metrics or results)):
+    metrics = list(request.metrics or results)
+    if not metrics:
         raise _no_result(whole, roles, request)
     passes = {m: t for m in metrics if not cells.find(m) and (t := parse_threshold(m))}
     needed = dict.fromkeys(passes[m].metric if m in passes else m for m in metrics)
@@ -103,7 +104,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         reduced.values[name] = [math.nan if value is None else value for value in found]
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
-    if has_draws := {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]:
+    has_draws = {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]
+    if has_draws:
         runs = _with_draws(runs, cells)
     if not request.metrics:
         runs = _with_outcomes(runs, cells, roles, reading)
@@ -111,7 +113,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     told = [outcome.name for outcome in runs[0].meanings.outcomes] or metrics
     has_last_values = not reduced.courses.keys().isdisjoint(told)
     how += [*reduced.notes[1:], reduced.on_last_step if has_last_values else ""]
-    if how := [note for note in how if note]:
+    how = [note for note in how if note]
+    if how:
         notes.append(f"read as: {'; '.join(how)}")
     if not request.points:
         notes.append(f"assumed {roles.options}")
@@ -289,7 +292,7 @@ def _runs(
             config={"parameters": point},
             meanings=meanings,
             details=details,
-            courses={m: c for m, own in reduced.courses.items() if (c := own[index])},
+            courses={m: course for m, own in reduced.courses.items() if (course := own[index])},
         )
         position, earlier = runs.get((run.label, run.seed), (index, None))
         if earlier is None or _is_empty(earlier):  # a failed run may have been repeated
@@ -363,8 +366,10 @@ def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Itera
         )
         if empty:
             rest = len(empty) - MAX_ROWS_NAMED
-            rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED])) + f" and {rest} more" * (rest > 0)
-            yield f"{metric} has no value in data row{'s' * (len(empty) > 1)} {rows}"
+            rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED]))
+            if rest > 0:
+                rows += f" and {rest} more"
+            yield f"{metric} has no value in data {'rows' if len(empty) > 1 else 'row'} {rows}"
     spellings: dict[object, str] = {}
     for label, own in points.items():
         first = spellings.setdefault(tuple(map(_value, label.lower().split(","))), label)

@@ -92,7 +92,8 @@ def _of_several_rows(
         if expression is None and not step:
             notes.append(f"values are means over {members}")
             values[metric] = numbers.groupby(run).mean().tolist()
-            if n_empty := int(numbers.isna().sum()):
+            n_empty = int(numbers.isna().sum())
+            if n_empty:
                 warnings.append(
                     f"{name} has no value in {n_empty:,} of {len(numbers):,} rows, first in data "
                     f"row {numbers.isna().idxmax()}. The means of the runs leave these out"

@@ -47,7 +47,8 @@ def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Re
         if request.metrics and points and cells.frame.duplicated(points).any():
             return cells, request  # the rows themselves are meant as replicates
         return _of_replicates(cells, replicates, request)
-    if not request.points and not layout.name and (methods := _methods(cells, request)):
+    methods = [] if request.points or layout.name else _methods(cells, request)
+    if methods:
         return _of_methods(cells, methods, request)
     return cells, request
 

@@ -38,10 +38,12 @@ def for_latex(text: str) -> str:
     """
     signs = unicodedata.normalize("NFC", " ".join(text.split()))
     following = [*signs[1:], ""]
-    # TeX would join two hyphens into a dash.
-    return "".join(
-        _sign(a) + "{}" * (a == b == "-") for a, b in zip(signs, following, strict=False)
-    )
+    parts = []
+    for sign, next_sign in zip(signs, following, strict=False):
+        parts.append(_sign(sign))
+        if sign == next_sign == "-":  # TeX would join two hyphens into a dash
+            parts.append("{}")
+    return "".join(parts)
 
 
 def _sign(sign: str) -> str:

@@ -91,7 +91,8 @@ def _choices(base: type[Frozen]) -> Iterator[tuple[str, str]]:
     """Yield each config group with each `kind`. Pydantic adds it to error locations, but users never type it."""
     for member in base.__subclasses__():
         for name, field in member.model_fields.items():
-            if len(kinds := set(_kinds(field.annotation))) > 1:
+            kinds = set(_kinds(field.annotation))
+            if len(kinds) > 1:
                 yield from ((name, kind) for kind in kinds)
         yield from _choices(member)
 

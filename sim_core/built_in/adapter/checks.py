@@ -147,7 +147,8 @@ def total(*columns: str) -> str:
     >>> total("tp", "fp")
     '(CAST(e.tp AS NUMERIC) + e.fp)'
     """
-    return f"(CAST(e.{columns[0]} AS NUMERIC) + {' + '.join(f'e.{c}' for c in columns[1:])})"
+    others = " + ".join(f"e.{name}" for name in columns[1:])
+    return f"(CAST(e.{columns[0]} AS NUMERIC) + {others})"
 
 
 def out_of_range(kind: str) -> str:

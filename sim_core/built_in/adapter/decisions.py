@@ -42,7 +42,8 @@ def stored_config(run: RunColumns) -> NetworkConfig:
     config = {key: part for key, part in stored.items() if key not in ("data", "reader", DRAWN)}
     simulation = config["simulation"] | {"steps": max(1, run["steps"])}
     of_point = _configuration(json.dumps(config | {"simulation": simulation}))
-    return with_draw(of_point, drawn) if (drawn := run["config"].get(DRAWN)) else of_point
+    drawn = run["config"].get(DRAWN)
+    return with_draw(of_point, drawn) if drawn else of_point
 
 
 @lru_cache(maxsize=16)

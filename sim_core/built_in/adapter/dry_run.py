@@ -99,7 +99,8 @@ def describe_traffic(config: NetworkConfig) -> Iterator[Note]:
             "nodes", f"{config.simulation.nodes:,}, for {len(owners):,} values of the id column"
         )
         benign = np.unique(recording.owner[recording.label == 0])
-        if (n_hostile := len(owners) - len(benign)) > 0:
+        n_hostile = len(owners) - len(benign)
+        if n_hostile > 0:
             hint = "The column should identify the monitored machines, not the attackers."
             yield Note(
                 "", f"{n_hostile:,} of these values have attacks only. {hint}", is_warning=True

@@ -45,9 +45,9 @@ def model_version() -> str:
     the pin records as harmless.
     """
     pin, files = read_pin(), file_hashes(FOLDER)
-    code = pin.version if files == pin.files else content_hash(files)
+    source_hash = pin.version if files == pin.files else content_hash(files)
     libraries = {"numpy": np.__version__, "numba": numba.__version__}
-    return content_hash({"code": code, **libraries})
+    return content_hash({"code": source_hash, **libraries})
 
 
 def identity(config: NetworkConfig) -> dict[str, Any]:
@@ -141,7 +141,7 @@ def identity_of(group: str, kind: str) -> dict[str, Any]:
     load(group, kind)
     (entry,) = offers(group)[kind]
     try:
-        code = code_hash(package_folder(entry.module))
+        source_hash = code_hash(package_folder(entry.module))
     except (OSError, SyntaxError, UnicodeError) as error:
         raise ConfigurationError(
             f"plug-in {group}={kind} of package {package_of(entry)}: its sources cannot be read "
@@ -150,6 +150,6 @@ def identity_of(group: str, kind: str) -> dict[str, Any]:
     return {
         "distribution": package_of(entry),
         "entry_point": entry.value,
-        "code": code,
+        "code": source_hash,
         "libraries": library_versions(entry.dist),
     }
