@@ -56,10 +56,10 @@ calibrate:
   noise: null # normal, poisson, negative_binomial, binomial or none; null: normal if the data has sd
   runs: 2000
   draws: 4000 # rows of posterior.csv
-  batch: 100 # fewest runs in a round
+  batch: 100 # smallest number of runs in a round
   sheet: null
-  columns: null # those to fit, or {COLUMN: METRIC}; null: all
-  rows: null # those to fit, such as {region: north}; null: all
+  columns: null # the columns to fit, or {COLUMN: METRIC}; null: all
+  rows: null # the rows to fit, such as {region: north}; null: all
   series: null # level, total, running_total or running_total_of_steps; null: level
   time: null # the column with times
   date_order: null # day_first, month_first or year_first
@@ -75,7 +75,7 @@ comparison:
   deterministic: false # true: the model uses no randomness, so differences are facts
   percentiles: [] # across runs, such as [50, 95]
   tradeoff: null # {cost: METRIC, effect: METRIC}
-  timing_seconds: null # for a night's timing of a changed model; null: as long as its runs, or 60; 0: none
+  timing_seconds: null # how long a scheduled study may time a changed model; null: as long as its runs took, at least 60; 0: no timing
 
 checkpoint:
   every: 50

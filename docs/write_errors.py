@@ -38,7 +38,7 @@ def is_row(kind: object) -> bool:
 
 
 def _row(kind: type[QuorumlabError]) -> str:
-    event = " ".join((kind.__doc__ or "").split()).rstrip(".")
+    event = " ".join((kind.__doc__ or "").split())
     goes_on = kind.handling is Handling.DEGRADED and not issubclass(kind, RunFailed)
     code = 0 if goes_on else kind.exit_code
     return f"| `{kind.__name__}` | {event} | {kind.handling} | {code} |\n"

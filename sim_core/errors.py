@@ -1,4 +1,13 @@
-"""Exceptions, with their messages and exit codes.
+"""The errors that quorumlab expects, with their messages and exit codes.
+
+The command line shows a `QuorumlabError` as one paragraph that says what is wrong and what to do.
+Besides that text, an error has a `code` that names its cause, and `subjects`, such as the keys that
+it is about. Code that must tell errors apart reads those fields, and never the text, so the wording
+is free to change. Warnings work in the same way (`text/doubts.py`).
+
+The base class decides the exit code: 2 for a `UserError`, 3 for `ServiceUnavailable`, 130 for
+`Interrupted`, and otherwise 1. `handling` says whether the operation is tried again, whether the
+experiment goes on without it, or whether the command ends.
 
 Each class with a `message` is a row of docs/reference/errors.md, described by its docstring. Raise
 it with the message's fields, `LedgerFull(reason=...)`, or with your own text.
@@ -43,11 +52,12 @@ class QuorumlabError(Exception):
     handling: ClassVar[Handling] = Handling.FATAL
     message: ClassVar[str] = ""
     code: str = "quorumlab-error"
-    """Names the cause. By default, it is the name of the class, such as `ledger-full`."""
+    """The error code, which names the cause. By default, it is the name of the class, such as
+    `ledger-full`."""
     subjects: tuple[str, ...] = ()
-    """The keys, names or files that it is about."""
+    """The keys, names or files that the error is about."""
     problem: str = ""
-    """Its text without `advice`."""
+    """The text of the error without its `advice`."""
     advice: str = ""
 
     def __init_subclass__(cls, **options: object) -> None:
@@ -127,7 +137,7 @@ class ServiceUnavailable(QuorumlabError):
 
 
 class Interrupted(QuorumlabError):
-    """Ctrl-C or SIGTERM."""
+    """You have pressed Ctrl-C, or the command has received SIGTERM."""
 
     exit_code = 130
     message = RESUME_HINT
@@ -138,13 +148,16 @@ class RunFailed(QuorumlabError):
 
 
 class LedgerFailed(QuorumlabError):
-    """Any other database error."""
+    """The database reports an error that none of the following rows describes."""
 
     message = UNAVAILABLE + "Committed results are kept"
 
 
 class LedgerAway(LedgerFailed):
-    """The database is locked, deadlocked, restarting, disconnected or out of connections; tried six times."""
+    """The database is locked, deadlocked, restarting, disconnected or out of connections.
+
+    quorumlab tries six times.
+    """
 
     handling = Handling.RETRIED
     message = UNAVAILABLE + "Run the same command again once the database is available"
@@ -165,7 +178,7 @@ class LedgerBroken(LedgerFailed):
 
 
 class LedgerSlow(LedgerFailed):
-    """A query takes too long."""
+    """A query takes longer than `ledger.statement_timeout_seconds`."""
 
     message = (
         "a query took longer than ledger.statement_timeout_seconds and was stopped ({reason}). Raise "
@@ -174,7 +187,7 @@ class LedgerSlow(LedgerFailed):
 
 
 class LedgerUnreadable(WorkspaceError):
-    """The file cannot be opened or is not a database."""
+    """The ledger's file cannot be opened, or is not a database."""
 
     message = (
         "ledger {place} cannot be opened: {reason}. Check the file and the disk, restore a copy, "
@@ -183,7 +196,7 @@ class LedgerUnreadable(WorkspaceError):
 
 
 class LedgerVersion(WorkspaceError):
-    """The ledger has the schema of a newer or unreleased quorumlab version."""
+    """A newer or unreleased version of quorumlab has written the ledger, with another schema."""
 
     message = (
         "{place} was written by {another} version of quorumlab (schema {found}, this one reads "
@@ -192,7 +205,7 @@ class LedgerVersion(WorkspaceError):
 
 
 class LedgerUnreachable(ServiceUnavailable):
-    """PostgreSQL does not respond at start-up."""
+    """PostgreSQL does not respond when the command starts."""
 
     message = (
         "the ledger at {place} does not answer: {reason}. Check that PostgreSQL runs there and "
@@ -201,7 +214,10 @@ class LedgerUnreachable(ServiceUnavailable):
 
 
 class OwnershipLost(Interrupted):
-    """The experiment was deleted, or this command lost its lock and another one took a run."""
+    """Someone has deleted the experiment, or another command has taken over one of its runs.
+
+    Another command can do that only if this command has lost its lock.
+    """
 
     message = (
         "run {run} is now owned by another process; this one stops. Run the same command again to "
@@ -210,14 +226,17 @@ class OwnershipLost(Interrupted):
 
 
 class CheckpointMismatch(QuorumlabError):
-    """A checkpoint is missing, corrupt or from another run. The previous one is used."""
+    """A checkpoint is missing or corrupt, or belongs to another run.
+
+    quorumlab uses the previous checkpoint instead.
+    """
 
     handling = Handling.DEGRADED
     message = "checkpoint {path}: expected {expected}, found {found}"
 
 
 class FileWriteError(QuorumlabError):
-    """The disk is full or faulty, or the directory is not writable."""
+    """quorumlab cannot write a file, because the disk is full or faulty, or the folder is not writable."""
 
     message = (
         "{place} cannot be written: {reason}. Progress is saved. Free disk space or choose "
@@ -226,7 +245,7 @@ class FileWriteError(QuorumlabError):
 
 
 class RunTimeout(RunFailed):
-    """A run exceeds `limits.max_seconds` and fails. Other runs continue."""
+    """A run takes longer than `limits.max_seconds`, and fails. The other runs continue."""
 
     handling = Handling.DEGRADED
     message = (
@@ -236,7 +255,7 @@ class RunTimeout(RunFailed):
 
 
 class RunTooLarge(RunFailed):
-    """A run exceeds `limits.memory_mb` and fails. Other runs continue."""
+    """A run takes more memory than `limits.memory_mb`, and fails. The other runs continue."""
 
     handling = Handling.DEGRADED
     message = (
@@ -253,20 +272,27 @@ class ModelFailed(RunFailed):
 
 
 class RunInvalid(RunFailed):
-    """A run fails validation. `validation=strict` quarantines it; `warn` reports it."""
+    """A run breaks a rule of the validation.
+
+    With `validation=strict`, quorumlab quarantines the run. With `validation=warn`, it only reports
+    the run.
+    """
 
     handling = Handling.DEGRADED
     message = "{run}: {rule}: {detail}"
 
 
 class ValidationFailed(QuorumlabError):
-    """Great Expectations cannot open the ledger or check a rule."""
+    """Great Expectations cannot open the ledger, or cannot check a rule."""
 
     message = "the ledger at {place} cannot be validated: {reason}"
 
 
 class WorkerDied(QuorumlabError):
-    """A worker process dies. Its runs move to another, up to `limits.attempts` times without progress."""
+    """A worker process dies, and quorumlab gives its runs to another worker.
+
+    A run fails once it has been tried `limits.attempts` times without making progress.
+    """
 
     handling = Handling.RETRIED
     message = "a worker died: {reason}"
@@ -279,7 +305,7 @@ class ExecutorStartError(ServiceUnavailable):
 
 
 class RayUnreachable(ServiceUnavailable):
-    """No Ray cluster is at that address, or the token is wrong."""
+    """No Ray cluster answers at `executor.address`, or the cluster's token is wrong."""
 
     message = (
         "cannot connect to a Ray cluster at {place}: {reason}. Add this machine to the cluster with "
@@ -288,7 +314,10 @@ class RayUnreachable(ServiceUnavailable):
 
 
 class RayNodeDiffers(ServiceUnavailable):
-    """A cluster node has different libraries or data files, and there is no other."""
+    """A node of the Ray cluster has other libraries or data files than your machine.
+
+    This is an error only if the cluster has no other node that can execute the runs.
+    """
 
     message = (
         "node {node} of the Ray cluster differs from this machine: {reason}. Install "
@@ -308,20 +337,20 @@ class ServiceLost(QuorumlabError):
 
 
 class DashboardFailed(ServiceUnavailable):
-    """Streamlit fails to start, or exits."""
+    """Streamlit, which serves the dashboard, fails to start or exits."""
 
     message = "the dashboard is not running: {reason}"
 
 
 class DashboardStale(QuorumlabError):
-    """A dashboard page cannot read the ledger and shows cached data."""
+    """A page of the dashboard cannot read the ledger, so it shows the data that it has read before."""
 
     handling = Handling.DEGRADED
     message = "Stale, read at {time}: {reason}"
 
 
 class PrefectUnreachable(ServiceUnavailable):
-    """The Prefect server does not respond at start-up."""
+    """Prefect's server does not respond when the command starts."""
 
     message = (
         "Prefect's server at {place} does not answer: {reason}. Start it, unset PREFECT_API_URL, "
@@ -330,7 +359,7 @@ class PrefectUnreachable(ServiceUnavailable):
 
 
 class PrefectLost(ServiceLost):
-    """The Prefect server stops during the experiment."""
+    """Prefect's server stops during the experiment."""
 
     handling = Handling.DEGRADED
     message = (
@@ -340,14 +369,14 @@ class PrefectLost(ServiceLost):
 
 
 class PrefectUnseen(ServiceUnavailable):
-    """The Prefect server rejects a table or a progress update."""
+    """Prefect's server rejects a table or an update of the progress."""
 
     handling = Handling.DEGRADED
     message = "not shown in Prefect: {what}: {reason}"
 
 
 class MlflowAway(ServiceUnavailable):
-    """MLflow does not respond, or its database or disk fails."""
+    """quorumlab cannot publish results, because MLflow does not respond, or its database or disk fails."""
 
     handling = Handling.DEGRADED
     message = (
@@ -357,7 +386,10 @@ class MlflowAway(ServiceUnavailable):
 
 
 class MlflowUnwatched(ServiceUnavailable):
-    """MLflow fails during a live update. The experiment goes on, and the next update tries again."""
+    """MLflow fails while quorumlab publishes the progress of a running experiment.
+
+    The experiment goes on, and quorumlab tries again with the next update.
+    """
 
     handling = Handling.DEGRADED
     message = "cannot write to MLflow at {place}: {reason}"
@@ -370,7 +402,10 @@ class MlflowUnread(ServiceUnavailable):
 
 
 class MlflowUndeleted(ServiceUnavailable):
-    """MLflow fails during `quorumlab clean NAME`. The rest of the experiment is deleted."""
+    """MLflow fails during `quorumlab clean NAME`.
+
+    quorumlab still deletes the rest of the experiment.
+    """
 
     handling = Handling.DEGRADED
     message = (

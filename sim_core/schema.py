@@ -1,4 +1,31 @@
-"""Base classes and field types of the configuration schema."""
+"""Base classes and field types of the configuration schema, and how a setting enters a run key.
+
+Every section of the settings is a `Frozen` Pydantic model. The docstring below a field is its
+description in docs/reference/configuration.md and in Prefect's forms. `ModelSettings` is the base
+of the settings that affect results. The settings that only say how to execute and report runs are
+in `config`.
+
+Adding a setting to a released model
+------------------------------------
+
+A run key hashes the values of a model's settings, defaults included. A new field would therefore
+change every key, and users would have to simulate all their stored runs again. To avoid that, mark
+the field as `Added`, and give it a default with which the model behaves as it did before.
+`dump_for_key` leaves such a field out while it has that default:
+
+    class Walk(Frozen):
+        steps: int = 10
+        drift: Added[float] = 0.0
+
+    Walk()           ->  {"steps": 10}                  the key that the release gave
+    Walk(drift=0.5)  ->  {"steps": 10, "drift": 0.5}    a new key
+
+The default of an `Added` field must never change afterwards, because the same key would then stand
+for other results. The defaults of other fields may change, since keys contain their values.
+
+The mark works only where an identity is made with `dump_for_key`, as it is for the built-in model,
+for users' models and for studies. The default `Model.identity` of a plug-in hashes all fields.
+"""
 
 from __future__ import annotations
 
@@ -44,14 +71,15 @@ class StepsSection(Frozen):
     """The length of a run."""
 
     steps: int = Field(100, ge=1, le=10_000_000)
-    """Number of steps per run (the horizon). Raise it later to extend finished runs."""
+    """The number of steps of each run, also called its horizon. You can raise it later to extend
+    finished runs."""
 
 
 class ModelSettings(Frozen):
     """Model settings. Together with seed and replicate, they determine a run's result."""
 
     model: str
-    """Name of the model."""
+    """The name of the model."""
     simulation: StepsSection = StepsSection()
     interpolations: SkipJsonSchema[dict[str, Any]] = Field({}, exclude_if=not_, repr=False)
     """How values follow those that are drawn or searched for: their `texts` by dotted key, and the

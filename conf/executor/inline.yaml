@@ -1,4 +1,4 @@
-# Runs sequentially in the main process.
+# The command executes the runs itself, one after the other.
 kind: inline
 address: auto # ray_cluster only
 min_nodes: null # Ray only

@@ -1,4 +1,4 @@
-# Runs in local worker processes. Starts faster and uses less memory than Ray.
+# Local worker processes execute the runs. They start faster and use less memory than Ray.
 kind: processes
 address: auto # ray_cluster only
 min_nodes: null # Ray only

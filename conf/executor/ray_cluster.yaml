@@ -1,4 +1,4 @@
-# Runs on an existing Ray cluster that this machine has joined. Set its token in RAY_AUTH_TOKEN.
+# The runs go to an existing Ray cluster that this machine has joined. Put the cluster's token in RAY_AUTH_TOKEN.
 kind: ray_cluster
 address: auto # HOST:PORT of the head node; auto: RAY_ADDRESS, or the cluster joined with `ray start`
 min_nodes: null # if set, smaller networks run in local worker processes, without Ray

@@ -1,4 +1,4 @@
-# Runs on a local Ray instance, started for the experiment.
+# quorumlab starts a local Ray for the experiment, which executes the runs.
 kind: ray_local
 address: auto # ray_cluster only
 min_nodes: null # if set, smaller networks run in local worker processes, without Ray

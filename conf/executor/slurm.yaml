@@ -1,4 +1,4 @@
-# Submits a SLURM job, and returns. On one node it uses worker processes, and on several Ray.
+# The command submits a SLURM job, and returns. The job uses worker processes if it has one node, and Ray if it has several.
 kind: slurm
 sbatch: "" # options of sbatch, such as: --nodes=2 --cpus-per-task=32 --time=4:00:00
 address: auto # auto: the job starts its own Ray, if it needs one

@@ -1,4 +1,4 @@
-# A PostgreSQL database. Put the password in PGPASSWORD or ~/.pgpass.
+# The ledger is a PostgreSQL database. Put the password in PGPASSWORD or ~/.pgpass.
 kind: postgresql
 url: null # postgresql://USER@HOST:PORT/DATABASE; null: the variable QUORUMLAB_LEDGER_URL
 detail: decisions # rows to store: decisions, votes, alerts or all; hashes always cover everything

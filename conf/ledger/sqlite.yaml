@@ -1,4 +1,4 @@
-# WORKSPACE/ledger.db in write-ahead mode.
+# The ledger is the SQLite file WORKSPACE/ledger.db, in write-ahead mode.
 kind: sqlite
 detail: decisions # rows to store: decisions, votes, alerts or all; hashes always cover everything
 segments_at_once: 500 # maximum segments in the write queue and in one transaction

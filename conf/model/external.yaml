@@ -4,7 +4,7 @@
 model: external
 
 program: null # FILE.py:NAME, MODULE:NAME, a script, a notebook, a command or a program
-run_as: null # command or program, for a command without braces; null: as a trial shows
+run_as: null # command or program, for a command without braces; null: quorumlab tries the command
 python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
 # intervention: {step: 400, tax: 0.01} # set attributes in mid-run; see docs/guides/interventions.md
@@ -19,12 +19,12 @@ check_seed: true # repeat one run by a plain script, and by the model's own run(
 isolation: null # fork, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
-ignore: [] # files that they do not depend on, as in .gitignore
+ignore: [] # files that results do not depend on, as in .gitignore
 fresh: false # true: simulate again although no file has changed
 metrics: {} # direction, unit and wording, such as {wait: {better: lower, unit: min}}
 requirements: [] # packages or requirements.txt, for Ray to install on a cluster
 
-resources: # of one run; points may differ in them
+resources: # what one run needs; points may have different values
   cpus: 1
   memory_mb: null
 
@@ -34,13 +34,13 @@ collect:
   file: null # CSV or JSON file of results that each run writes
   patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}
   again: null # read Mesa's reporters again after each step; null: if the model collects first
-  every: null # tables keep every Nth collection and the last; null: the last of agents, all of the model
+  every: null # tables keep every Nth collection and the last; null: `agents` keeps the last, `model` keeps all
 
 simulation:
-  steps: null # null: 100, or 1 for a function
+  steps: null # null: a run has 100 steps, or 1 step if the model is a function
 
 checkpoint:
-  every: null # null: long runs only, as often as is cheap
+  every: null # null: quorumlab saves only long runs, at intervals that it chooses
 
 limits:
   max_seconds: null

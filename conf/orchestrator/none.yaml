@@ -1,2 +1,2 @@
-# Runs without a server or Prefect. The same validation rules apply, but only your own expectations use Great Expectations.
+# The experiment runs without Prefect and its server. quorumlab checks the same validation rules, but uses Great Expectations only for your own expectations.
 kind: none

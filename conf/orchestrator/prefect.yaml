@@ -1,2 +1,2 @@
-# Runs as a Prefect flow, on the server at PREFECT_API_URL or on a temporary one.
+# The experiment runs as a Prefect flow. It uses the server at PREFECT_API_URL, or else a temporary server.
 kind: prefect

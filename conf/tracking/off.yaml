@@ -1,4 +1,4 @@
-# Results stay in the workspace.
+# quorumlab publishes nothing, and the results stay in the workspace.
 kind: "off"
 uri: null
 replicates: false

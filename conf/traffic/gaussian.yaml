@@ -1,4 +1,4 @@
-# Standard normal benign flows; attacks shift every feature. For controls and checks against theory.
+# Benign flows are standard normal, and an attack shifts every feature. Use this for controls and for checks against theory.
 kind: gaussian
 features: 1
 warmup_flows: 256

@@ -1,4 +1,4 @@
-# Replay of the Numenta Anomaly Benchmark (Ahmad et al. 2017): a univariate stream per node.
+# Each node replays one univariate stream of the Numenta Anomaly Benchmark (Ahmad et al. 2017).
 kind: nab
 path: null # folder with data and labels; null: QUORUMLAB_DATA/nab (quorumlab data fetch nab)
 files: # assigned to nodes round-robin; each node replays flows_per_node rows per step

@@ -1,4 +1,4 @@
-# Replay of NSL-KDD (Tavallaee et al. 2009): labelled connections of a testbed.
+# The nodes replay NSL-KDD (Tavallaee et al. 2009), which has the labelled connections of a testbed.
 kind: nsl_kdd
 path: null # folder of the files; null: QUORUMLAB_DATA/nsl-kdd (quorumlab data fetch nsl_kdd)
 file: KDDTest+.txt

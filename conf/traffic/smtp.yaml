@@ -1,4 +1,4 @@
-# Replay of smtp of ADBench (Han et al. 2022): 95,156 mail connections, 30 attacks, three features.
+# The nodes replay the smtp set of ADBench (Han et al. 2022), which has 95,156 mail connections with three features, and 30 attacks.
 kind: smtp
 path: null # folder of 34_smtp.npz, or the file; null: QUORUMLAB_DATA/adbench (quorumlab data fetch smtp)
 split: iid # which rows a node sees: iid, dirichlet (labels), time (the file's order)

@@ -1,4 +1,4 @@
-# Benign flows from service profiles, attacks from a schedule of campaigns.
+# The model draws benign flows from profiles of services, and attacks from a schedule of campaigns.
 kind: synthetic
 mixture_alpha: 0.3 # each node sees mostly one or two services
 warmup_flows: 256

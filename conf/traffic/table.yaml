@@ -1,4 +1,4 @@
-# Replay of any labelled table. Null settings are detected; check them with --dry-run.
+# The nodes replay any labelled table. quorumlab detects the settings that you leave at null, and --dry-run shows what it has found.
 #   quorumlab run traffic=table traffic.path=flows.csv --dry-run
 kind: table
 path: null # text, JSON lines, Parquet or npz (arrays X and y), or a folder of such files

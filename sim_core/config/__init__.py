@@ -1,4 +1,23 @@
-"""Settings for planning, executing, storing and reporting runs. They never affect results."""
+"""The settings that all experiments share: which runs to make, and how to execute and report them.
+
+None of them changes what a given run computes. The settings that do are the model's own, in a
+subclass of `schema.ModelSettings`. An experiment's schema inherits from both
+(`experiment.experiment_with`), and `ExperimentConfig.model_part` takes the model's settings out
+again. For example, `parameters.rate=2` gives a run another key, but `executor.num_cpus=2` does not.
+
+Hydra composes the values from `conf/` and the command line (`flows/config/`). These classes then
+validate them, so this package needs no Hydra.
+
+- `experiment` has `ExperimentConfig`, which lists all sections, and the small sections themselves.
+- `design` has designs, comparisons, stopping rules and searches.
+- `factors` has the ranges, lists and distributions from which their values come.
+- `calibrate`, `uncertainty`, `validation`, `ledger`, `metrics` and `seeds` have one topic each.
+
+The docstring of a field is its text in docs/reference/configuration.md and in Prefect's forms. After
+an edit, run `docs/write_configuration.py`. A field marked `readOnly` is filled in by quorumlab, and
+is not on that page. `schema.py` explains `Added`, and `compat/keys.py` has the keys that were
+renamed or removed.
+"""
 
 from quorumlab.sim_core.config.experiment import AdaptationConfig as AdaptationConfig
 from quorumlab.sim_core.config.experiment import AlertsConfig as AlertsConfig

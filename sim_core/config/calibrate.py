@@ -26,7 +26,7 @@ HOW_IT_IS_READ = {
     "per_step",
 }
 N_TRIAL_RUNS = 21
-"""At most so many runs check that the data and the model go together, before the first round."""
+"""Before the first round, at most so many runs check that the data and the model go together."""
 
 
 def _spread(given: Any) -> Any:
@@ -38,11 +38,14 @@ class Noise(Frozen):
 
     kind: Literal["normal", "poisson", "negative_binomial", "binomial"]
     sd: Annotated[Factor, BeforeValidator(_spread)] | None = None
-    """For `normal`: a number, or a prior. The data's `sd` wins. Without either, it is fitted."""
+    """The standard deviation of `normal` noise, as a number or a prior. A column `sd` in the data
+    takes precedence. Without either, quorumlab fits the standard deviation."""
     dispersion: Annotated[Factor, BeforeValidator(_spread)] | None = None
-    """For `negative_binomial`: the variance is mean + dispersion x mean². A number, or a prior."""
+    """The dispersion of `negative_binomial` noise, as a number or a prior. The variance is mean +
+    dispersion x mean²."""
     trials: int | None = Field(None, ge=1)
-    """For `binomial`: how many were examined. The data's `trials` win."""
+    """The number of cases that were examined, for `binomial` noise. A column `trials` in the data
+    takes precedence."""
 
     @model_validator(mode="before")
     @classmethod
@@ -61,7 +64,7 @@ class Noise(Frozen):
 
     @property
     def spread(self) -> Factor | None:
-        """Its `sd` or `dispersion`."""
+        """The `sd` or the `dispersion` of the noise, whichever is set."""
         return self.sd or self.dispersion
 
 
@@ -115,19 +118,21 @@ class Observation(Frozen):
     metric: str
     value: float
     step: int | None = Field(None, ge=0)
-    """Of a series. Without it, the value is that of a metric or an expression."""
+    """The step of a series that was observed. Without a step, the value is that of a metric or an
+    expression."""
     time: float | None = None
-    """Where charts show it."""
+    """The time at which charts show the observation."""
     sd: Positive | None = None
     trials: int | None = Field(None, ge=1)
     first: int | None = Field(None, ge=0)
-    """If set, the value is of all steps from this one to `step`."""
+    """If this is set, the value covers all steps from this step to `step`."""
     is_rise: bool | None = None
-    """Whether it is then the rise of the model's series in these steps. Otherwise it is their sum."""
+    """Whether such a value is the rise of the model's series in those steps. Otherwise it is the
+    sum of the series over those steps."""
 
     @property
     def name(self) -> str:
-        """What tables and charts call it."""
+        """The name of the observation in tables and charts."""
         return self.metric if self.first is None else f"{self.metric} per period"
 
 
@@ -136,9 +141,9 @@ class Observed(Frozen):
 
     observations: tuple[Observation, ...] = Field(min_length=1)
     time: str = "step"
-    """What the times count."""
+    """The unit of the times, such as `day`."""
     reading: str = ""
-    """How its rows meet the steps, in words."""
+    """A sentence that says which steps the rows of the table belong to."""
     notes: tuple[str, ...] = ()
     """What else was chosen, converted or left out."""
     doubts: tuple[Doubt, ...] = ()
@@ -158,41 +163,53 @@ class CalibrateConfig(Frozen):
     """Data, priors and budget of `quorumlab calibrate`."""
 
     data: str | None = None
-    """A table with a column for each series, or with the columns `metric` and `value`."""
+    """The file with the observations. It is a table with a column for each series, or with the
+    columns `metric` and `value`."""
     factors: OptionalFactors = Field(default_factory=dict, max_length=50)
-    """Maps each key to its prior: a distribution, a range or a list of equally likely values."""
+    """The settings to fit. Give each key a prior: a distribution, a range or a list of equally
+    likely values."""
     noise: Annotated[dict[str, Noise] | None, BeforeValidator(_by_metric)] = None
-    """A kind of noise, its settings, or a mapping from metrics to either. `none` compares runs and data
-    directly. Defaults to `normal` if the data has `sd`, otherwise to `none`."""
+    """How the observations scatter around the model's values. Give a kind of noise or its settings,
+    either once or for each metric. With `none`, quorumlab compares runs and data directly. The
+    default is `normal` if the data has a column `sd`, and otherwise `none`."""
     runs: int = Field(2_000, ge=200)
-    """All runs, including those that check the fit. Raise it to continue."""
+    """The total number of runs, including the runs that check the fit. You can raise it later to
+    continue the calibration."""
     draws: int = Field(4_000, ge=1_000, le=100_000)
-    """Rows of `posterior.csv`."""
+    """The number of draws that quorumlab writes to `posterior.csv`."""
     batch: int = Field(100, ge=20, le=100_000)
-    """Fewest runs in a round. Raise it on a cluster with more processors."""
+    """The smallest number of runs in a round. Raise it if your cluster has more processors than
+    that."""
     sheet: str | None = None
-    """Sheet of a workbook."""
+    """The sheet to read, if the data is in a workbook."""
     columns: Annotated[dict[str, str], BeforeValidator(_by_column)] = Field(default_factory=dict)
-    """The columns to fit, or a mapping from columns to metrics. Defaults to all with numbers."""
+    """The columns to fit, as a list, or as a mapping from columns to the model's metrics. By
+    default, quorumlab fits all columns that hold numbers."""
     rows: Annotated[
         dict[str, Annotated[tuple[str, ...], Field(min_length=1)]], BeforeValidator(_as_cells)
     ] = Field(default_factory=dict)
-    """The rows to fit, such as `{region: north}`. A list of values, or `sum` for all, adds up the rows of
-    each time. `each` takes them as repeated measurements."""
+    """The rows to fit, such as `{region: north}`. With a list of values, quorumlab adds up their
+    rows at each time, and with `sum` it adds up all rows. With `each`, it takes the rows of one
+    time as repeated measurements."""
     series: Annotated[dict[str, SeriesKind], BeforeValidator(_for_every_metric)] = Field(
         default_factory=dict
     )
-    """What a value is: a `level`, the `total` of its period, a `running_total` like the model's, or a
-    `running_total_of_steps` of the model. May map metrics to these. Defaults to `level`."""
+    """What the values of the data are, for all metrics or for each metric. A `level`, the default,
+    is the state at that time, and a `total` is the sum over the row's period. If the data has
+    totals so far, use `running_total` if the model reports those too, and `running_total_of_steps`
+    if it reports the amount of each step."""
     time: str | None = None
-    """The column with times; with `none`, each row is a step. Defaults to one with dates or a usual name,
-    such as `step` or `day`."""
+    """The column that holds the times. With `none`, each row is one step. By default, quorumlab
+    takes a column with dates or with a usual name, such as `step` or `day`."""
     date_order: Literal["day_first", "month_first", "year_first"] | None = None
-    """How to read dates such as 01/03/2020. Needed only if the column has two readings."""
+    """How to read dates such as 01/03/2020. You need this only if the column can be read in two
+    ways."""
     start: float | Date | None = None
-    """The time of the first step. Defaults to that of the first row."""
+    """The time of the model's first step. The default is the time of the first row."""
     per_step: Positive | Literal["hour", "day", "week", "month", "quarter", "year"] | None = None
-    """Length of a step in the time column. Defaults to `output.time.per_step`; for dates, in days."""
+    """The length of one step, in the unit of the time column. If that column has dates, a number
+    means days. By default, quorumlab takes the length from `output.time`, or else from the
+    column."""
     content: str = Field(
         "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
     )
@@ -223,7 +240,10 @@ class CalibrateConfig(Frozen):
         return Observed.model_validate_json(self.content)
 
     def identity(self) -> dict[str, Any]:
-        """Return what decides the rounds. Their number, and the name of the file, do not."""
+        """Return the settings and observations that decide which runs the rounds make.
+
+        The number of runs and the name of the file are left out, so both may change later.
+        """
         rest = dump_for_key(self, exclude={*MAY_CHANGE, *HOW_IT_IS_READ, "content"})
         data = self.observed().observations if self.content else ()
         observed = [

@@ -23,9 +23,9 @@ class GridDesign(Frozen):
 
     kind: Literal["grid"] = "grid"
     factors: Factors
-    """Maps each key to a list of values or a range."""
+    """The keys to vary. Give each key a list of values or a range."""
     levels: int = Field(5, ge=2, le=1_000)
-    """Values of each range, including both bounds."""
+    """The number of values that the grid takes from each range, including both bounds."""
 
 
 class ListDesign(Frozen):
@@ -33,7 +33,7 @@ class ListDesign(Frozen):
 
     kind: Literal["list"] = "list"
     factors: Factors
-    """Maps each key to a list with one value per point."""
+    """The keys to vary. Give each key a list with one value for each point."""
 
     @model_validator(mode="after")
     def _check_lists(self) -> ListDesign:
@@ -48,17 +48,18 @@ class SampledDesign(Frozen):
 
     kind: Literal["random", "latin_hypercube", "sobol", "morris", "saltelli"]
     factors: Factors
-    """Maps each key to a list of values or a range `{low: 0, high: 1}`, optionally with `log: true`
-    or `integer: true`."""
+    """The keys to vary. Give each key a list of values or a range such as `{low: 0, high: 1}`. A
+    range may also have `log: true` or `integer: true`."""
     samples: int = Field(64, ge=1, le=100_000)
-    """Number of samples, ideally a power of two. With k factors, each sample gives k + 1 points in
-    `morris` and k + 2 in `saltelli`."""
+    """The number of samples, ideally a power of two. With k factors, each sample gives k + 1 points
+    in `morris`, and k + 2 points in `saltelli`."""
     seed: int | None = Field(None, ge=0, lt=2**31)
-    """Seed of the samples. Defaults to `experiment.seed`."""
+    """The seed from which the points are sampled. The default is `experiment.seed`."""
     seed_per_point: Added[bool] = False
-    """Give each point random numbers of its own. Otherwise all share those of a replicate."""
+    """Whether each point gets random numbers of its own. Otherwise, replicates with the same number
+    get the same random numbers at all points."""
     levels: int = Field(4, ge=2, le=1_000, multiple_of=2)
-    """Values of each range in `morris`, including both bounds."""
+    """The number of values that `morris` takes from each range, including both bounds."""
 
     @model_validator(mode="after")
     def _check_samples(self) -> SampledDesign:
@@ -68,11 +69,14 @@ class SampledDesign(Frozen):
 
 
 class OneAtATimeDesign(Frozen):
-    """The configuration itself, and each factor at its two ends while the others stay."""
+    """The points are the configuration itself, and each factor at its two ends.
+
+    While one factor changes, the other factors keep their values.
+    """
 
     kind: Literal["one_at_a_time"] = "one_at_a_time"
     factors: Factors
-    """Maps each key to a range, a distribution or a list of values."""
+    """The keys to vary. Give each key a range, a distribution or a list of values."""
 
 
 class TableDesign(Frozen):
@@ -80,9 +84,10 @@ class TableDesign(Frozen):
 
     kind: Literal["table"] = "table"
     path: str = Field(min_length=1)
-    """A file that `compare` can read. Its columns are keys or names of parameters, and one of labels."""
+    """The file with the table, in any format that `quorumlab compare` can read. Name each column
+    after a key or a parameter. One further column may hold the labels of the points."""
     sheet: str | None = None
-    """Sheet of a workbook."""
+    """The sheet to read, if the table is in a workbook."""
     reading: str = Field(
         "", repr=False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
     )
@@ -99,11 +104,13 @@ class TradeOffConfig(Frozen):
     """A cost, and the effect that it buys."""
 
     cost: str
-    """The metric that is paid."""
+    """The metric that measures the cost."""
     effect: str
-    """The metric that is gained. More is better, unless it is declared or written as NAME:lower."""
+    """The metric that measures what you gain. Higher values count as better, unless you declare the
+    metric otherwise or write NAME:lower."""
     prices: tuple[Annotated[float, Field(ge=0)], ...] = Field((), max_length=1_000)
-    """What a unit of the effect may be worth. Defaults to a range that covers the frontier."""
+    """The prices that you might pay for one unit of the effect. By default, quorumlab takes a range
+    of prices that covers all points on the frontier."""
 
     @model_validator(mode="after")
     def _check_two(self) -> TradeOffConfig:
@@ -116,45 +123,53 @@ class ComparisonConfig(Frozen):
     """Statistical comparison of the points at the end of an experiment."""
 
     baseline: str | None = Field(None, max_length=100)
-    """Label of the point to compare the others with. Defaults to the first point."""
+    """The label of the point with which quorumlab compares the other points. The default is the
+    first point."""
     metrics: tuple[str, ...] = Field((), max_length=30)
-    """Metrics to compare, corrected for multiple testing. Write NAME:higher or NAME:lower to set
-    the better direction. Defaults to the model's main metrics."""
+    """The metrics to compare. quorumlab corrects their tests for multiple testing. Write
+    NAME:higher or NAME:lower to say which direction is better. By default, it compares the model's
+    main metrics."""
     cost: dict[str, float] = Field({}, max_length=30)
-    """Weight of each metric in the derived metric `cost`. Example: {missed: 3, benign_blocked: 0.5}."""
+    """Adds the metric `cost`, which is a weighted sum of other metrics. Give the weight of each, as
+    in {missed: 3, benign_blocked: 0.5}."""
     alpha: float = Field(0.05, gt=0, lt=1)
-    """Significance level of all comparisons together."""
+    """The significance level of all comparisons together."""
     smallest_effect: Positive = 0.05
-    """Smallest difference of interest, as a fraction of the baseline's mean. For a share, the
-    nearer distance from 0 or 1 counts, at least 0.2."""
+    """The smallest difference that matters to you, as a fraction of the baseline's mean. If the
+    metric is a share, quorumlab takes this fraction of the mean's distance from 0 or 1, whichever
+    is nearer, and counts that distance as at least 0.2."""
     deterministic: Added[bool] = False
-    """Says that the model uses no randomness. Differences are then facts, even with one replicate."""
+    """Set this if your model uses no randomness. quorumlab then reports differences as facts, even
+    with one replicate."""
     percentiles: Added[tuple[Annotated[float, Field(gt=0, lt=100)], ...]] = Field((), max_length=10)
-    """Percentiles across runs to report for each point, such as [50, 95]."""
+    """The percentiles of each point's runs that quorumlab reports, such as [50, 95]."""
     tradeoff: Added[TradeOffConfig | None] = None
-    """Report the cost of each unit gained. Example: {cost: cost, effect: qalys}."""
+    """Makes quorumlab report what each gained unit of an effect costs. An example is {cost: cost,
+    effect: qalys}."""
     timing_seconds: Added[Annotated[float, Field(ge=0)] | None] = None
-    """Time that a night of a scheduled study may spend on timing a changed model; 0 turns that off.
-    Null allows as long as the night's runs took, or a minute if that is longer."""
+    """How long a scheduled study may spend on timing your model after its code has changed. 0 turns
+    the timing off. With null, the timing may take as long as that night's runs took, or a minute if
+    that is longer."""
 
 
 class UntilConfig(Frozen):
     """Add replicates until the 95 % confidence intervals are narrow enough, or the best point is known."""
 
     metrics: tuple[str, ...] = Field((), max_length=20)
-    """Metrics whose intervals must reach the target width."""
+    """The metrics whose 95 % confidence intervals must reach the target width."""
     half_width: Positive | None = None
-    """Target half-width of the interval, in the metric's unit."""
+    """The target for half the width of an interval, in the metric's unit."""
     relative: Positive | None = None
-    """Target half-width as a fraction of the mean. If `half_width` is also set, meeting either is
-    enough."""
+    """The target for half the width of an interval, as a fraction of the mean. If you also set
+    `half_width`, an interval needs to meet only one of the two targets."""
     maximum: int = Field(100, ge=2, le=100_000)
-    """Maximum number of replicates per point. With `best`, the default is 1000."""
+    """The largest number of replicates that a point can get. With `best`, the default is 1000."""
     best: Added[str | None] = Field(None, min_length=1)
-    """Metric in which to find the best point, as NAME:higher or NAME:lower. Only points that can
-    still win get more replicates."""
+    """The metric in which to find the best point, as NAME:higher or NAME:lower. quorumlab gives
+    more replicates only to the points that can still win."""
     within: Added[Positive | None] = None
-    """With `best`: a point that is less far behind the best is as good an answer."""
+    """The difference that you do not care about, if you set `best`. quorumlab may choose any point
+    that is less than this behind the best point."""
 
     @model_validator(mode="before")
     @classmethod
@@ -163,9 +178,10 @@ class UntilConfig(Frozen):
         return {"maximum": 1_000, **given} if is_selection else given
 
     minimum: Added[int | None] = Field(None, ge=2, le=100_000)
-    """Replicates in the first round. Defaults to `experiment.replicates`."""
+    """The number of replicates in the first round. The default is `experiment.replicates`."""
     step: Added[int | None] = Field(None, ge=1, le=100_000)
-    """Replicates added in each later round. Defaults to `experiment.replicates`."""
+    """The number of replicates that each later round adds. The default is
+    `experiment.replicates`."""
 
     @model_validator(mode="after")
     def _check_target(self) -> UntilConfig:
@@ -194,26 +210,30 @@ class OptimiseConfig(Frozen):
     factors: Annotated[
         OptionalFactors, AfterValidator(lambda given: {k: bounded(f) for k, f in given.items()})
     ] = Field(default_factory=dict, max_length=50)
-    """Search space. Maps each key to a range or a list of values. A distribution gives its 95 % range."""
+    """The keys that the search varies. Give each key a range or a list of values. If you give a
+    distribution, the search uses the range of its central 95 %."""
     metric: str | None = None
-    """Metric to optimise. Write NAME:higher or NAME:lower to set the direction."""
+    """The metric to optimise. Write NAME:higher or NAME:lower to set the direction."""
     trials: int = Field(50, ge=1, le=100_000)
-    """Number of points to try, including starting points. You can raise it later."""
+    """The number of points to try, including the starting points. You can raise it later."""
     constraints: Annotated[Texts, BeforeValidator(lambda given: given or ())] = Field(
         (), max_length=20
     )
-    """Constraints on the means over replicates: METRIC <= NUMBER or METRIC >= NUMBER."""
+    """The conditions that a point must meet, each as METRIC <= NUMBER or METRIC >= NUMBER. They
+    apply to the mean over the point's replicates."""
     sampler: Added[Literal["auto", "tpe", "nsgaii", "random", "sobol"]] = "auto"
-    """How points are chosen. `auto` is `tpe`; `random` and `sobol` ignore the results so far."""
+    """How the search chooses its points. `auto` means `tpe`. The samplers `random` and `sobol`
+    ignore the results so far."""
     seed: Added[int | None] = Field(None, ge=0, lt=2**31)
-    """Seed of the sampler. Defaults to one that follows from `experiment.seed`."""
+    """The seed of the sampler. By default, quorumlab derives it from `experiment.seed`."""
     batch: Added[int] = Field(8, ge=1, le=10_000)
-    """Points that are chosen together, so that all processors have work."""
+    """The number of points that the search chooses at once, so that all processors have work."""
     start: Added[tuple[StartingPoint, ...] | None] = Field(None, max_length=1_000)
-    """Points to try first, each as {KEY: VALUE}. The best is compared with the first. Defaults to the
-    configuration itself."""
+    """The points to try first, each as {KEY: VALUE}. At the end, quorumlab compares the best point
+    with the first of them. By default, the search starts at the configuration itself."""
     confirm: Added[int | None] = Field(None, ge=0, le=10_000)
-    """Fresh replicates of the best point and the start. Defaults to `experiment.replicates`, at least 5."""
+    """The number of fresh replicates with which quorumlab compares the best point and the starting
+    point. The default is `experiment.replicates`, but at least 5."""
     choices: dict[str, dict[str, dict[str, Any]]] = Field(
         default_factory=dict, json_schema_extra={"readOnly": True}
     )

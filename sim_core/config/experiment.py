@@ -38,77 +38,87 @@ class MonitoringConfig(Frozen):
     """Monitoring of a running experiment."""
 
     enabled: bool = True
-    """Measure resource usage and operation times."""
+    """Whether quorumlab measures the use of resources and the times of its operations."""
     every_seconds: float = Field(1.0, ge=0.1)
-    """Interval between resource samples."""
+    """The time between two measurements of the resources."""
     port: int | None = Field(None, ge=1, le=65_535)
-    """Localhost port for `/metrics` (Prometheus), `/health` and `/ready` while the experiment runs.
-    Null disables the server."""
+    """The port on localhost at which quorumlab serves `/metrics` (for Prometheus), `/health` and
+    `/ready` while the experiment runs. With null, it starts no server."""
 
 
 class AlertsConfig(Frozen):
     """Thresholds that trigger an alert."""
 
     enabled: bool = True
-    """Check the thresholds while monitoring is on."""
+    """Whether quorumlab checks the following thresholds while monitoring is on."""
     cpu_percent: float = Field(85.0, gt=0, le=100)
-    """CPU usage of other programs, across all cores."""
+    """quorumlab alerts you if other programs use more than this share of all cores."""
     memory_percent: float = Field(90.0, gt=0, le=100)
-    """Share of the machine's memory in use."""
+    """quorumlab alerts you if more than this share of the machine's memory is in use."""
     response_seconds: Positive = 1.0
-    """Mean time of a ledger or checkpoint operation since the last check."""
+    """quorumlab alerts you if an operation on the ledger or on checkpoints has taken longer than
+    this, on average since the last check."""
     error_percent: float = Field(5.0, gt=0, le=100)
-    """Share of an operation's calls since the last check that failed."""
+    """quorumlab alerts you if more than this share of an operation's calls have failed since the
+    last check."""
     throughput_drop_percent: float = Field(20.0, gt=0, lt=100)
-    """Drop in steps per second, relative to the slowest earlier check."""
+    """quorumlab alerts you if the steps per second fall this far below their rate at the slowest
+    earlier check."""
     stalled_seconds: Positive | None = 60.0
-    """Time without a committed step while runs are active. Null, the default for your own model,
-    never alerts."""
+    """quorumlab alerts you if runs are active, but no step has been stored for this long. Null
+    turns this alert off, and is the default for your own model."""
 
 
 class AdaptationConfig(Frozen):
     """Throttling when the machine is under load; see `adaptation` in summary.json."""
 
     enabled: bool = False
-    """Submit fewer and smaller batches while memory or CPU is short, or the ledger's transactions are slow."""
+    """Whether quorumlab submits fewer and smaller batches while memory or CPU time is short, or
+    while the ledger's transactions are slow."""
 
 
 class LoggingConfig(Frozen):
     """The workspace's logs/quorumlab.log (loggers `quorumlab.*`), rotated at 10 MiB with five backups."""
 
     level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
-    """Minimum log level."""
+    """The lowest level of the messages that quorumlab writes to its log."""
     format: Literal["human", "json"] = "human"
-    """Plain text, or one JSON object per line."""
+    """Whether the log has plain text, or one JSON object in each line."""
 
 
 class ProfilingConfig(Frozen):
     """Profiling of a command's first run. To look inside a model of your own, use `quorumlab profile`."""
 
     kind: ProfileKind = "off"
-    """`time` (pyinstrument), `memory` (memray) or `growth` (memory by source line, and numbers of objects).
-    Reports are in experiments/NAME/profiles."""
+    """What quorumlab profiles in the command's first run: `time` (with pyinstrument), `memory`
+    (with memray) or `growth` (memory by source line, and numbers of objects). It writes the reports
+    to experiments/NAME/profiles."""
 
 
 class ExperimentSection(Frozen):
     """Name, seed and replicates of the experiment."""
 
     name: Name | None = None
-    """Experiment name. Defaults to the study's name plus a hash of the configuration."""
+    """The name of the experiment. The default is the study's name plus a hash of the
+    configuration."""
     title: Name = "experiment"
-    """Name of the MLflow experiment that gets its runs. Defaults to the study's name, or else the model's."""
+    """The name of the MLflow experiment to which quorumlab publishes the runs. The default is the
+    study's name, or the model's name if there is no study."""
     seed: int = Field(1, ge=0, lt=2**63)
-    """Root seed. Replicates with the same number use the same seed at every point."""
+    """The root seed, from which the seeds of all runs follow. Replicates with the same number get
+    the same seed at every point."""
     replicates: int = Field(5, ge=1, le=100_000)
-    """Runs per point, or draws of uncertain inputs. With `until`, the number added per round."""
+    """The number of runs of each point. With uncertain inputs, it is the number of draws. With
+    `until`, it is the number of replicates that each round adds."""
     seeds: Added[Seeds] = None
-    """Seeds that your own model gets as they are, one per replicate, such as `[3,17,42]`. They set
-    `replicates`. Null derives them from `seed`."""
+    """The seeds that your own model gets unchanged, one for each replicate, such as `[3,17,42]`.
+    Their number sets `replicates`. With null, quorumlab derives the seeds from `seed`."""
     until: UntilConfig | None = None
-    """Stopping rule that adds replicates as needed. Null runs exactly `replicates`."""
+    """A stopping rule, by which quorumlab adds replicates as needed. With null, each point gets
+    exactly `replicates` runs."""
     keep_old: bool = False
-    """If the name belongs to an experiment with other files or settings, keep that one under a dated
-    name and compare the new one with it."""
+    """Set this to reuse the name of an experiment that has other files or settings. quorumlab then
+    keeps the old experiment under a name with its date, and compares the new experiment with it."""
 
     @property
     def first_replicates(self) -> int:
@@ -145,25 +155,28 @@ class CheckpointConfig(Frozen):
     """Checkpoints, from which interrupted runs resume."""
 
     every: int | None = Field(50, ge=1)
-    """Steps between checkpoints. Ledger entries are committed at the same interval. Null, the default
-    for your own model, saves its long runs as often as is cheap, and other models at the end."""
+    """The number of steps between two checkpoints. quorumlab commits a run's results to the ledger
+    at the same interval. With null, the default for your own model, it saves only long runs of that
+    model, at intervals that it chooses so that saving takes little time. Other models are then
+    saved only at the end of a run."""
 
 
 class LimitsConfig(Frozen):
     """Resource limits for runs and experiments."""
 
     max_seconds: Positive | None = 300.0
-    """Maximum wall time per run. The clock restarts when a run resumes. Null, the default for your own
-    model, sets no limit."""
+    """The longest wall time that a run may take. The clock restarts when a run resumes. Null sets
+    no limit, and is the default for your own model."""
     memory_mb: int | None = Field(None, ge=1)
-    """Maximum resident memory of a run's process, checked after each segment."""
+    """The most resident memory that a run's process may use. quorumlab checks it after each
+    segment, which is the stretch of steps between two checkpoints."""
     max_runs: int = Field(1_000_000, ge=1, le=10_000_000)
-    """Maximum number of runs per experiment."""
+    """The largest number of runs that an experiment may have."""
     max_estimated_mb: int | None = Field(None, ge=1)
-    """Maximum estimated memory of all concurrent runs. Larger experiments are rejected before they
-    start. Defaults to the machine's memory."""
+    """quorumlab refuses to start an experiment if it estimates that the runs which execute at once
+    need more memory than this. The default is the machine's memory."""
     attempts: int = Field(3, ge=1, le=100)
-    """Maximum attempts per run when its worker dies."""
+    """How often quorumlab tries a run whose worker dies."""
 
 
 WITH_PASSWORD = re.compile(r"//[^/]*:.*@|password=")
@@ -174,11 +187,12 @@ class TimeConfig(Frozen):
     """What a step means, for axes and sentences."""
 
     unit: str = Field("step", min_length=1, max_length=40)
-    """Such as `day`."""
+    """The unit of time that charts and sentences use, such as `day`."""
     per_step: Positive = 1.0
-    """Length of a step in that unit."""
+    """The length of one step in that unit."""
     start: float | None = None
-    """Time of the first values. Defaults to the end of the first step; steps themselves count from 0."""
+    """The time at which charts show the values of the first step. The default is the end of that
+    step, or 0 if the unit is `step`."""
 
     def at(self, step: Any) -> Any:
         """Return the time of a step, or of an array of steps.
@@ -194,12 +208,13 @@ class OutputConfig(Frozen):
     """Files written to the experiment's folder in addition to summary.json and config.yaml."""
 
     tables: bool = True
-    """Compute verdicts and sensitivity indices, and write the result tables, the report and `paper/`."""
+    """Whether quorumlab computes verdicts and sensitivity indices, and writes the result tables,
+    the report and `paper/`."""
     plots: bool = True
-    """Write plots."""
+    """Whether quorumlab writes plots."""
     bands: bool | None = None
-    """Show the median and the 50 % and 95 % bands of the runs in curves, and when two curves differ.
-    Defaults to true with uncertain inputs."""
+    """Whether curves show the median of the runs with their 50 % and 95 % bands, and quorumlab
+    reports when two curves differ. The default is true if the experiment has uncertain inputs."""
     time: TimeConfig = TimeConfig()
     command: str = Field("", max_length=MAX_COMMAND, json_schema_extra={"readOnly": True})
     """The command that made the experiment, for its report. Filled in automatically."""
@@ -225,11 +240,12 @@ class TrackingConfig(Frozen):
 
     kind: Literal["mlflow_local", "mlflow_server", "mlflow_caller", "off"] = "mlflow_local"
     uri: str | None = None
-    """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
+    """The URI of the MLflow server. The default is the value of MLFLOW_TRACKING_URI."""
     prefix: str = Field("", pattern=r"^/?([\w@+-][\w@+. -]*/)*[\w@+ -]*$", max_length=200)
-    """Start of the names of MLflow's experiments. Databricks needs a folder, such as `/Shared/`."""
+    """The text that quorumlab puts before the names of its experiments in MLflow. Databricks needs
+    a folder here, such as `/Shared/`."""
     replicates: bool = False
-    """Whether each replicate becomes a child run of its point."""
+    """Whether MLflow gets a child run for each replicate, below the run of its point."""
     caller: CallersPlace | None = Field(
         None, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
     )
@@ -253,27 +269,34 @@ class ExecutorConfig(Frozen):
 
     kind: Literal["auto", "inline", "processes", "ray_local", "ray_cluster", "slurm"] = "auto"
     address: str = Field("auto", pattern=r"^(auto|[A-Za-z0-9.\[\]:-]{1,253}:[0-9]{1,5})$")
-    """HOST:PORT of the Ray head node. `auto` uses `RAY_ADDRESS` or the cluster joined with `ray start`."""
+    """The address of Ray's head node, as HOST:PORT. With `auto`, quorumlab uses `RAY_ADDRESS`, or
+    the cluster that you have joined with `ray start`."""
     min_nodes: int | None = Field(None, ge=1, le=10_000_000)
-    """Minimum network size for Ray. If all networks are smaller, local worker processes are used.
-    Defaults to 1,000 with `executor=auto` outside deployments, otherwise to 1."""
+    """The size of the smallest simulated network for which quorumlab uses Ray. If all networks are
+    smaller, it uses local worker processes. The default is 1,000 with `executor=auto` outside
+    deployments, and otherwise 1."""
     num_cpus: int | None = Field(None, ge=1, le=4_096)
-    """Number of worker processes. Defaults to one per CPU."""
+    """The number of worker processes. The default is one for each CPU."""
     nice: int = Field(0, ge=0, le=19)
-    """Niceness of the workers (`processes`) or the main process (`inline`). Higher means lower priority."""
+    """The niceness of the workers with `executor=processes`, or of the command itself with
+    `executor=inline`. A higher value means a lower priority."""
     object_store_mb: int = Field(128, ge=75)
-    """Size of Ray's object store (local Ray only)."""
+    """The size of Ray's object store, if quorumlab starts a local Ray."""
     dashboard: bool = False
-    """Start Ray's dashboard on localhost (local Ray only)."""
+    """Whether a local Ray serves its dashboard on localhost."""
     max_in_flight: int | None = Field(None, ge=1)
-    """Maximum number of batches submitted at once. Defaults to `num_cpus` + 1."""
+    """The largest number of batches that quorumlab submits at once. The default is `num_cpus` +
+    1."""
     partitions: int = Field(1, ge=1, le=4_096)
-    """Number of processes to split one large simulation across (Ray only, if the model supports it)."""
+    """The number of processes that share one large simulation. This needs Ray, and a model that
+    supports it."""
     wait_seconds: float | None = Field(None, ge=0)
-    """Time to wait while no node of a cluster is large enough for a run. Defaults to 1,800 if the
-    cluster has an autoscaler, has no CPUs yet or has lost its nodes, otherwise to 0."""
+    """How long quorumlab waits if no node of the cluster is large enough for a run. The default is
+    1,800 if the cluster has an autoscaler, has no CPUs yet or has lost its nodes, and otherwise
+    0."""
     sbatch: str = ""
-    """Options of SLURM's `sbatch`, such as `--nodes=2 --time=4:00:00` (`executor=slurm` only)."""
+    """The options that `executor=slurm` passes to SLURM's `sbatch`, such as `--nodes=2
+    --time=4:00:00`."""
 
     @field_validator("address", mode="before")
     @classmethod
@@ -293,7 +316,7 @@ class ExperimentConfig(ModelSettings):
     """Schema of the settings that affect results."""
 
     workspace: Path = Path("workspace")
-    """Workspace directory, where all output is stored."""
+    """The folder in which quorumlab stores all its output."""
     experiment: ExperimentSection = ExperimentSection()
     design: DesignConfig = NoDesign()
     uncertainty: UncertaintyConfig = UncertaintyConfig()
@@ -327,7 +350,7 @@ class ExperimentConfig(ModelSettings):
 
     @property
     def readings(self) -> list[str]:
-        """How its tables of scenarios and of draws were read."""
+        """Sentences that say how the experiment's tables of scenarios and of draws were read."""
         tables = (
             (getattr(self.design, "path", ""), getattr(self.design, "reading", "")),
             (self.uncertainty.table, self.uncertainty.reading),

@@ -1,4 +1,15 @@
-"""Factors: the ranges, lists and distributions that designs, searches, draws and priors take."""
+"""Factors: the ranges, lists and distributions that designs, searches, draws and priors take.
+
+A *factor* says which values one key may have. It is a list such as `[1, 2, 5]`, a `Range` such as
+`{low: 0, high: 4}`, or a `Distribution` such as `{distribution: normal, mean: 0, sd: 1}`.
+
+A sampler need not know these forms. It makes numbers from 0 to 1, and `values_at` turns each into
+that quantile of the factor: 0.5 becomes 2, 2.0 and 0.0 in the three examples. A search needs two
+ends, so `bounded` cuts a distribution down to its central 95 %.
+
+Values are rounded before they are used. The value in a table is then exactly the one that was
+simulated, and the last digits of a float, which can differ between machines, stay out of run keys.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +73,7 @@ class Range(Frozen):
 
     @property
     def lost_digits(self) -> int:
-        """The leading digits that all its values may share."""
+        """The number of leading digits that all values of the range may share."""
         size, half = max(abs(self.low), abs(self.high)), max(self.high / 2 - self.low / 2, SMALLEST)
         return max(
             0, math.floor(math.log10(size)) - math.floor(math.log10(half) + math.log10(2) + 1e-9)

@@ -17,14 +17,15 @@ class LedgerBase(Frozen):
     """Settings common to SQLite and PostgreSQL."""
 
     detail: Detail = "decisions"
-    """Kinds of entries to store as rows. Hashes always cover all kinds."""
+    """Which kinds of the built-in model's entries the ledger stores as rows. The hashes always
+    cover all kinds."""
     segments_at_once: int = Field(500, ge=1, le=1_000)
-    """Maximum number of segments in the write queue and in one transaction."""
+    """The largest number of segments that wait to be written, and that one transaction commits."""
     statement_timeout_seconds: Positive | None = 600.0
-    """Timeout for read queries. Null disables it."""
+    """The time after which quorumlab stops a query that reads. Null sets no limit."""
     lock_timeout_seconds: Positive = 30.0
-    """Timeout when waiting for a lock or a free connection. PostgreSQL also ends transactions that
-    are idle for this long."""
+    """How long quorumlab waits for a lock or a free connection. PostgreSQL also ends a transaction
+    that is idle for this long."""
 
 
 class SqliteLedger(LedgerBase):
@@ -32,15 +33,17 @@ class SqliteLedger(LedgerBase):
 
     kind: Literal["sqlite"] = "sqlite"
     synchronous: Literal["NORMAL", "FULL"] = "NORMAL"
-    """SQLite's `synchronous` pragma. NORMAL survives a killed process; FULL also survives power loss."""
+    """SQLite's pragma `synchronous`. With NORMAL, committed results survive a killed process. With
+    FULL, they also survive a power loss."""
     cache_mb: int = Field(16, ge=1, le=65_536)
-    """Page cache of each connection."""
+    """The size of each connection's page cache."""
     mmap_mb: int = Field(0, ge=0, le=1_048_576)
-    """Maximum size of the memory-mapped part of the file. 0 disables memory mapping."""
+    """How much of the file SQLite may map into memory. 0 turns memory mapping off."""
     temp_store: Literal["FILE", "MEMORY"] = "MEMORY"
-    """Storage for temporary tables and sorting."""
+    """Where SQLite keeps temporary tables and sorts rows."""
     wal_checkpoint_pages: int = Field(1_000, ge=1, le=1_000_000)
-    """Size of the write-ahead log that triggers a WAL checkpoint."""
+    """The size of the write-ahead log, in pages, at which SQLite copies the log into the
+    database."""
 
 
 class PostgresLedger(LedgerBase):
@@ -48,12 +51,14 @@ class PostgresLedger(LedgerBase):
 
     kind: Literal["postgresql"] = "postgresql"
     url: str | None = None
-    """`postgresql://USER@HOST:PORT/DATABASE`. Defaults to QUORUMLAB_LEDGER_URL. Put the password in
-    PGPASSWORD or ~/.pgpass, not in the URL."""
+    """The address of the database, as `postgresql://USER@HOST:PORT/DATABASE`. The default is the
+    value of QUORUMLAB_LEDGER_URL. Put the password in PGPASSWORD or ~/.pgpass, and not in the
+    address."""
     pool_size: int = Field(4, ge=1, le=1_000)
-    """Size of the connection pool."""
+    """The number of connections in the pool."""
     max_overflow: int = Field(8, ge=0, le=1_000)
-    """Extra connections allowed when the pool is exhausted."""
+    """The number of further connections that quorumlab may open when all those of the pool are in
+    use."""
 
     @field_validator("url")
     @classmethod
@@ -94,8 +99,11 @@ class RetentionConfig(Frozen):
     """Workspace clean-up. Data needed to resume, verify or extend runs is always kept."""
 
     every_hours: Positive | None = None
-    """Interval between automatic clean-ups at the end of commands. Null leaves it to `quorumlab clean`."""
+    """quorumlab cleans up the workspace at the end of a command, if so many hours have passed since
+    the last clean-up. With null, only `quorumlab clean` cleans up."""
     max_workspace_mb: int | None = Field(None, ge=1)
-    """Workspace size above which plots and tables of old experiments are deleted. Null means no limit."""
+    """If the workspace is larger than this, a clean-up deletes the plots and tables of old
+    experiments. Null sets no limit."""
     keep_days: float = Field(30.0, ge=0)
-    """Age at which an experiment counts as old. `quorumlab resume` recreates its plots and tables."""
+    """The age at which an experiment counts as old. `quorumlab resume` makes its deleted plots and
+    tables again."""

@@ -19,15 +19,15 @@ class MetricConfig(Frozen):
     """The description of a metric. It never affects a run."""
 
     better: Direction = Direction.NEITHER
-    """Which values are better."""
+    """Says whether higher or lower values are better."""
     unit: str = Field("", max_length=100)
-    """Unit in tables, sentences and charts."""
+    """The unit that tables, sentences and charts show."""
     title: str = Field("", max_length=200)
-    """Title of its charts."""
+    """The title of the metric's charts."""
     phrase: str = Field("", max_length=200)
     """Wording of a mean in verdicts, with `{}` for the number."""
     share: bool = False
-    """Whether it is a share or a score from 0 to 1."""
+    """Whether the metric is a share or a score from 0 to 1."""
     main: bool = False
     """If any metric is a main one, tables and comparisons show only the main ones by default."""
 

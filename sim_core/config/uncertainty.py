@@ -17,15 +17,20 @@ MAX_TABLE_ROWS = 1_000_000
 
 
 class UncertaintyConfig(Frozen):
-    """Inputs that nobody knows exactly. Each replicate draws them anew, alike at every point."""
+    """Inputs that nobody knows exactly.
+
+    Each replicate draws new values for them, and all points get the same draws.
+    """
 
     factors: OptionalFactors = Field(default_factory=dict, max_length=200)
-    """Maps each key to a distribution, a range or a list of equally likely values."""
+    """The uncertain inputs. Give each key a distribution, a range or a list of equally likely
+    values."""
     table: str | None = None
-    """A file with a draw in each row, or the name of a calibration. Its columns are keys or names of
-    parameters."""
+    """A file with one draw in each row, or the name of a calibration to draw from. Name each column
+    of the file after a key or a parameter."""
     seeds: int = Field(1, ge=1, le=1_000)
-    """Runs per draw. With several, chance is told apart from the inputs."""
+    """The number of runs for each draw. With more than one, quorumlab can tell the model's own
+    randomness from the effect of the inputs."""
     content: str = Field(
         "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
     )
@@ -62,5 +67,5 @@ class UncertaintyConfig(Frozen):
         return dict(json.loads(self.content or "{}"))
 
     def identity(self) -> dict[str, Any]:
-        """Return what decides the draws. The name of the table does not."""
+        """Return the settings that decide the draws. They include the table's content, but not its name."""
         return dump_for_key(self, exclude={"table", "warnings", "reading"})

@@ -19,16 +19,19 @@ class OwnExpectation(Frozen):
     """A custom expectation, in the format of Great Expectations."""
 
     type: str = Field(pattern=r"^expect_\w{1,100}$")
-    """Expectation name, such as expect_column_values_to_be_between."""
+    """The name of the expectation in Great Expectations, such as
+    expect_column_values_to_be_between."""
     kwargs: dict[str, JsonValue]
-    """Arguments of the expectation."""
+    """The arguments of the expectation."""
     table: Added[str] = RUNS
-    """`runs` has a row of metrics per run, and `steps` one per step. Any other name, such as
-    `agents`, is a table that the runs record."""
+    """The table to check. `runs` has a row of metrics for each run, and `steps` has a row for each
+    step. Any other name, such as `agents`, means a table that the runs record."""
     severity: Added[Literal["critical", "warning", "info"]] = "critical"
-    """Only a critical failure quarantines a run. The others are reported."""
+    """quorumlab quarantines a run only if it fails a `critical` expectation. It reports the other
+    failures."""
     description: Added[str | None] = None
-    """What the expectation means. Messages, the validation page and Data Docs call it by this."""
+    """What the expectation means, in your words. Messages, the validation page and Data Docs use
+    this text as the expectation's name."""
 
     @field_validator("kwargs")
     @classmethod
@@ -38,23 +41,23 @@ class OwnExpectation(Frozen):
 
     @property
     def name(self) -> str:
-        """How reports call it."""
+        """The name of the expectation in reports."""
         words = [self.type, *(f"{key}={value}" for key, value in self.kwargs.items())]
         return " ".join(words if self.table == RUNS else [*words, f"table={self.table}"])
 
     @property
     def level(self) -> str:
-        """Its severity, which the library also takes among the arguments."""
+        """The severity, which Great Expectations also accepts among the arguments."""
         return str(self.kwargs.get("severity", self.severity)).lower()
 
     @property
     def is_about_columns(self) -> bool:
-        """Whether it asks which columns a table has."""
+        """Whether the expectation asks which columns a table has."""
         return self.type.startswith(("expect_table_column", "expect_column_to_exist"))
 
     @property
     def columns(self) -> list[str]:
-        """The columns whose values it reads."""
+        """The columns whose values the expectation reads."""
         if self.is_about_columns:
             return []
         names = [self.kwargs.get(key) for key in ("column", "column_A", "column_B")]
@@ -90,10 +93,11 @@ class ValidationConfig(Frozen):
     """Validation of finished runs."""
 
     mode: Literal["strict", "warn", "off"] = "strict"
-    """`strict` quarantines invalid runs and fails; `warn` reports them; `off` skips validation."""
+    """With `strict`, quorumlab quarantines invalid runs, and the command fails. With `warn`, it
+    only reports them. With `off`, it does not validate runs."""
     expectations: tuple[OwnExpectation, ...] = Field((), max_length=100)
-    """Custom expectations on the results: a list, a YAML file with a list, or a suite that Great
-    Expectations saved as JSON."""
+    """Your own expectations about the results. Give a list, a YAML file with a list, or a suite
+    that Great Expectations has saved as JSON."""
 
     @field_validator("expectations", mode="before")
     @classmethod

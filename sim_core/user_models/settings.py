@@ -66,29 +66,36 @@ class CollectSection(Frozen):
     """Where a model's results are, besides what it returns, collects or prints."""
 
     attributes: list[str] = Field(default_factory=list)
-    """Attributes or methods of the model to read as metrics, such as `[served, queue.length]`. Those of agents,
-    such as `agents.age`, also become columns of the table `agents`."""
+    """The attributes or methods of the model that quorumlab reads as metrics, such as `[served,
+    queue.length]`. An attribute of the agents, such as `agents.age`, also becomes a column of the
+    table `agents`."""
     names: list[str] = Field(default_factory=list)
-    """Names for the values of a returned tuple, or the columns of a table without a header."""
+    """The names for the values of a tuple that the model returns, or for the columns of a table
+    without a header."""
     file: str | None = None
-    """A CSV or JSON file of results that each run writes. `*` and `**` match parts that vary."""
+    """The CSV or JSON file to which each run writes its results. Use `*` and `**` for the parts of
+    its path that vary."""
     patterns: Added[dict[str, Annotated[str, AfterValidator(_with_one_group)]]] = Field({})
-    """Regular expressions by the name of a metric. Their group is the number, in printed text or in `file`."""
+    """For each metric, a regular expression that finds its value in the text that the model prints,
+    or in `file`. Put one pair of parentheses around the number."""
     again: Added[bool | None] = None
-    """Whether Mesa's reporters are read again after each step. Defaults to true if a trial shows that
-    the model collects before anything else."""
+    """Whether quorumlab reads Mesa's reporters again after each step. The default is true if the
+    trial of the model shows that its step collects before it does anything else."""
     every: Added[Annotated[int, AfterValidator(_as_period)] | None] = None
-    """The tables `agents` and `model` keep every Nth collection and the last one; with -1, only the last.
-    By default, `agents` keeps the last, and `model` all."""
+    """With a number N, the tables `agents` and `model` keep every Nth collection and the last one.
+    With -1, they keep only the last collection. By default, `agents` keeps the last collection, and
+    `model` keeps all."""
 
 
 class ResourcesSection(Frozen):
     """What is reserved for each run, and so how many are executed at once."""
 
     cpus: int = Field(1, ge=1, le=4_096)
-    """CPUs of one run, for a model that starts threads or processes. Points may differ in it."""
+    """The number of CPUs that quorumlab reserves for one run. Raise it if your model starts threads
+    or processes. Each point may have its own value."""
     memory_mb: int | None = Field(None, ge=1)
-    """Memory of one run. `limits.memory_mb` stops a run that takes more."""
+    """The memory that quorumlab reserves for one run. To stop a run that takes too much, set
+    `limits.memory_mb`."""
 
 
 class ExternalSettings(ModelSettings):
@@ -96,58 +103,77 @@ class ExternalSettings(ModelSettings):
 
     model: Literal["external"] = "external"
     program: str = Field(min_length=1)
-    """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a Python script, a
-    notebook, a shell command, or a program that implements the JSON lines protocol."""
+    """Your model. Name a function or a class, such as a Mesa model, as `FILE.py:NAME` or
+    `MODULE:NAME`. You can also give a Python script, a notebook, a shell command, or a program that
+    implements the JSON lines protocol."""
     run_as: Added[Literal["command", "program"] | None] = None
-    """What a command without braces is. Defaults to `program` if it answers a request in a trial."""
+    """Whether a command without placeholders in braces is a plain `command`, or a `program` that
+    implements the JSON lines protocol. By default, quorumlab tries the command, and takes it for a
+    program if it answers a request."""
     python: str | None = None
-    """Python interpreter with the model's dependencies. Null is quorumlab's; `--model` takes the active virtual environment."""
+    """The Python interpreter that has the model's dependencies. With null, the model runs in
+    quorumlab's own interpreter. `--model` sets this key to the interpreter of the active virtual
+    environment."""
     parameters: Annotated[dict[str, JsonValue], WrapValidator(_allowing_infinity)] = Field(
         default_factory=dict
     )
-    """Arguments passed to the model, apart from the seed."""
+    """The arguments that quorumlab passes to the model, apart from the seed."""
     intervention: Added[
         Annotated[
             dict[str, JsonValue], WrapValidator(_allowing_infinity), AfterValidator(checked_section)
         ]
     ] = Field({}, exclude_if=not_)
-    """A change in mid-run. Before step number `step`, counted from 0, each other name is set as an attribute
-    of the model. With `apply: FILE.py:NAME`, that function is called with the model and these values instead."""
+    """A change to the model in mid-run. The key `step` says before which step it happens, counted
+    from 0, and quorumlab sets each other key as an attribute of the model. With `apply:
+    FILE.py:NAME`, quorumlab instead calls that function with the model and those values."""
     parameter_file: Added[str | None] = None
-    """A JSON, YAML, TOML, INI or Python file that the model reads. Each run gets a copy with its parameters."""
+    """A JSON, YAML, TOML, INI or Python file from which the model reads its parameters. Each run
+    gets a copy of the file with that run's values."""
     templates: Added[Texts] = ()
-    """Text files in whose `{{name}}` and `{{seed}}` each run gets its values."""
+    """The text files in which quorumlab replaces `{{name}}` with the value of that parameter, and
+    `{{seed}}` with the seed. Each run gets its own copies."""
     classes: dict[str, str] = Field(default_factory=dict)
-    """For an argument, the class or function that builds it from nested parameters or from a text: `NAME`
-    in the model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
+    """For each argument that is an object, the class or function that builds the object from nested
+    parameters or from a text. Write `NAME` if it is in the model's module, and otherwise
+    `MODULE:NAME`. By default, quorumlab uses the class of the argument's annotation or default
+    value."""
     seed_parameter: str | None = None
-    """The parameter that takes the seed, such as `config.run_number`. Usual names are detected."""
+    """The parameter that takes the seed, such as `config.run_number`. quorumlab detects the usual
+    names by itself."""
     seed_type: Literal["int", "int31", "numpy", "random", "random_state"] | None = None
-    """Pass the seed as an integer below 2**32 or 2**31, a NumPy `Generator`, a `random.Random` or a `RandomState`.
-    Defaults to the parameter's annotation, or an integer."""
+    """The form in which the model gets its seed: as an integer below 2**32 or 2**31, a NumPy
+    `Generator`, a `random.Random` or a `RandomState`. By default, quorumlab follows the parameter's
+    annotation, or else passes an integer."""
     further_seeds: Added[Texts | None] = None
-    """Other parameters that each get a seed of their own. Defaults to those with a usual name."""
+    """Further parameters that each get a seed of their own. The default is the parameters that have
+    a usual name for a seed."""
     stop_when: Added[str | None] = Field(None, pattern=STOP_WHEN)
-    """The attribute that ends a run of steps early: `done`, `not running`, or `never`. Defaults to
-    `not running` if that attribute is a boolean."""
+    """The attribute with which a model that takes steps ends its run early, such as `done` or `not
+    running`. With `never`, no attribute ends a run. The default is `not running` if the model has a
+    boolean `running`."""
     check_seed: bool = True
-    """Whether one run is repeated by a plain script and by the model's own `run()`, to check its numbers."""
+    """Whether quorumlab checks the numbers of one run by repeating that run with a plain script,
+    and with the model's own `run()`."""
     collect: CollectSection = CollectSection()
     isolation: Literal["fork", "process", "none"] | None = None
-    """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
-    earlier runs. Defaults to `fork`, and to `process` if the import starts threads or holds sockets or locks."""
+    """Where a run starts: in a `fork` of the process that has imported the model, in a new
+    interpreter (`process`), or in the same process as earlier runs (`none`). The default is `fork`.
+    It is `process` if importing the model starts threads, or holds sockets or locks."""
     checkpoints: bool | None = None
-    """Whether runs are saved, so that they can resume. Defaults to true for a class with `step()`."""
+    """Whether quorumlab saves runs while they execute, so that they can resume. The default is true
+    for a class with `step()`."""
     inputs: Texts = ()
-    """Further files, folders or patterns that results depend on, such as `[../data/*.parquet]`."""
+    """Further files, folders or patterns that the results depend on, such as
+    `[../data/*.parquet]`."""
     ignore: Texts = ()
-    """Files that results do not depend on, written as in `.gitignore`."""
+    """The files that the results do not depend on, written as in `.gitignore`."""
     fresh: bool = False
-    """Simulate again although no file has changed. Later experiments reuse the new runs."""
+    """Set this to simulate the runs again although no file has changed. Later experiments then
+    reuse the new runs."""
     hydra: HydraSection = HydraSection()
     resources: ResourcesSection = ResourcesSection()
     workspace: Path = Path("workspace")
-    """Workspace directory, where all output is stored."""
+    """The folder in which quorumlab stores all its output."""
     code: str = Field("", json_schema_extra={"readOnly": True})
     """Hash of the model's code, data and library versions. Filled in automatically."""
     frozen: str = Field("", pattern=r"^([0-9a-f]{64})?$", json_schema_extra={"readOnly": True})
@@ -168,10 +194,11 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
     settings: ClassVar = ExternalSettings
 
     metrics: DeclaredMetrics = Field(default_factory=dict)
-    """Direction, unit and wording of the model's metrics, by name: `{wait: lower}` or
-    `{wait: {better: lower, unit: min}}`. They never affect a run."""
+    """The direction, unit and wording of the model's metrics, such as `{wait: lower}` or `{wait:
+    {better: lower, unit: min}}`. These descriptions never affect a run."""
     requirements: Texts = ()
-    """Packages, or files such as `requirements.txt`, that Ray installs if a cluster lacks them."""
+    """The packages that Ray installs if a cluster lacks them. You can also name files such as
+    `requirements.txt`."""
 
     @model_validator(mode="after")
     def _check_given_seeds(self) -> ExternalExperiment:

@@ -1,4 +1,9 @@
-"""Settings of the network model."""
+"""The settings of the network model. `NetworkConfig` has all sections, and checks that they fit.
+
+A section with several choices, such as `detector`, has a class for each choice. The key `kind`
+selects the class, and the file in `conf/` sets that key. All these values are in the run key, so a
+new field must be marked as `Added` (`sim_core/schema.py`).
+"""
 
 from __future__ import annotations
 
@@ -47,37 +52,40 @@ class SimulationConfig(StepsSection):
     """The size of one run."""
 
     nodes: int = Field(100, ge=1, le=1_000_000)
-    """Nodes in the network."""
+    """The number of nodes in the network."""
     flows_per_node: int = Field(20, ge=1, le=100_000)
-    """Flows that each node sees per step."""
+    """The number of flows that each node sees in a step."""
     activation: Literal["simultaneous", "random", "priority"] = "simultaneous"
-    """Order in which proposals of one step are processed: by node number, in a new random order each
-    step, or by reputation, highest first."""
+    """The order in which the model processes the proposals of one step: by node number
+    (`simultaneous`), in a new `random` order in each step, or with the highest reputation first
+    (`priority`)."""
 
 
 class ResponseConfig(Frozen):
     """Blocking of traffic that matches confirmed signatures."""
 
     blacklist_capacity: int = Field(16, ge=1, le=4_096)
-    """Maximum signatures in a node's blacklist. When it is full, the oldest is evicted."""
+    """The largest number of signatures in a node's blacklist. If the blacklist is full, the node
+    drops its oldest signature."""
 
 
 class ChurnConfig(Frozen):
     """Node crashes and recoveries. A node keeps its state across a crash."""
 
     crash_rate: Share = 0.0
-    """Probability that a node crashes, per step."""
+    """The probability that a node crashes in a step."""
     recovery_rate: PositiveShare = 0.1
-    """Probability that a crashed node recovers, per step."""
+    """The probability that a crashed node recovers in a step."""
 
 
 class MetricsConfig(Frozen):
     """Measurement period of a run."""
 
     from_step: int = Field(0, ge=0)
-    """First step included in a run's metrics."""
+    """The first step that counts in a run's metrics."""
     auroc_every: Added[int] = Field(10, ge=1)
-    """Interval of the per-step AUROC, which needs a histogram of all scores."""
+    """The model computes the AUROC of a step only every so many steps, because that needs a
+    histogram of all scores."""
 
 
 class NetworkConfig(ModelSettings):

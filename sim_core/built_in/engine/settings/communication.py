@@ -20,7 +20,7 @@ class RingTopology(Frozen):
 
     kind: Literal["ring"] = "ring"
     neighbours: int = Field(2, ge=2, le=10_000, multiple_of=2)
-    """Neighbours of each node on the ring, half on each side."""
+    """The number of each node's neighbours on the ring, half of them on each side."""
 
 
 class LatticeTopology(Frozen):
@@ -28,9 +28,10 @@ class LatticeTopology(Frozen):
 
     kind: Literal["lattice"] = "lattice"
     width: Added[int | None] = Field(None, ge=3, le=1_000_000)
-    """Cells in a row. Defaults to the square root of the number of nodes, rounded up."""
+    """The number of cells in a row. The default is the square root of the number of nodes, rounded
+    up."""
     walk_rate: Share = 0.0
-    """Probability that a node moves to one of the 8 adjacent cells, per step."""
+    """The probability that a node moves to one of the 8 adjacent cells in a step."""
 
 
 class SmallWorldTopology(Frozen):
@@ -38,9 +39,9 @@ class SmallWorldTopology(Frozen):
 
     kind: Literal["small_world"] = "small_world"
     neighbours: int = Field(4, ge=2, le=10_000, multiple_of=2)
-    """Neighbours of each node on the ring, half on each side."""
+    """The number of each node's neighbours on the ring, half of them on each side."""
     rewire: Share = 0.1
-    """Probability that an edge is rewired."""
+    """The probability that an edge is rewired."""
 
 
 class ScaleFreeTopology(Frozen):
@@ -48,7 +49,7 @@ class ScaleFreeTopology(Frozen):
 
     kind: Literal["scale_free"] = "scale_free"
     attachments: int = Field(2, ge=1, le=10_000)
-    """Edges of each new node."""
+    """The number of edges with which each new node attaches to the graph."""
 
 
 class RandomTopology(Frozen):
@@ -56,7 +57,7 @@ class RandomTopology(Frozen):
 
     kind: Literal["random"] = "random"
     mean_degree: float = Field(8.0, gt=0, le=10_000)
-    """Expected neighbours of a node."""
+    """The expected number of a node's neighbours."""
 
 
 class EdgeListTopology(Frozen):
@@ -64,7 +65,8 @@ class EdgeListTopology(Frozen):
 
     kind: Literal["edge_list"] = "edge_list"
     path: str | None = None
-    """Text file with two node numbers (from 0) per line, separated by a comma or spaces."""
+    """A text file with one edge in each line: two node numbers, counted from 0, with a comma or
+    spaces between them."""
 
 
 TopologyConfig = Annotated[
@@ -83,7 +85,7 @@ class DisseminationBase(Frozen):
     """Common settings of dissemination."""
 
     lifetime: Added[int] = Field(100, ge=1, le=1_000_000)
-    """Maximum number of steps that a decision spreads, even if some nodes stay down."""
+    """A decision spreads for at most so many steps, even if some nodes stay down."""
 
 
 class LedgerDissemination(DisseminationBase):
@@ -96,18 +98,18 @@ class MessageDissemination(DisseminationBase):
     """Common settings of message-based dissemination."""
 
     latency: int = Field(0, ge=0, le=1_000)
-    """Extra steps that a message takes to arrive."""
+    """The number of extra steps that a message takes to arrive."""
     loss: float = Field(0.0, ge=0, lt=1)
-    """Probability that an exchange between two nodes is lost."""
+    """The probability that an exchange between two nodes is lost."""
     batch: int = Field(10, ge=1, le=100_000)
-    """Maximum number of proposals and decisions per message."""
+    """The largest number of proposals and decisions in one message."""
 
 
 class GossipBase(MessageDissemination):
     """Common settings of gossip protocols."""
 
     fanout: int = Field(1, ge=1, le=1_000)
-    """Neighbours that a node contacts per step."""
+    """The number of neighbours that a node contacts in a step."""
 
 
 class PushDissemination(GossipBase):

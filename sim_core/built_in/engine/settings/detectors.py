@@ -14,13 +14,13 @@ class Threshold(Frozen):
     """The anomaly score above which a flow is flagged."""
 
     mode: Literal["fixed", "quantile", "calibrated"] = "calibrated"
-    """`fixed` uses `value`; `quantile` flags a node's top `share` in each step; `calibrated` fits
-    the threshold to the warm-up flows."""
+    """With `fixed`, the threshold is `value`. With `quantile`, a node flags the top `share` of its
+    flows in each step. With `calibrated`, a node fits its threshold to its warm-up flows."""
     value: Positive = 3.0
-    """Threshold in `fixed` mode, in score units."""
+    """The threshold in the mode `fixed`, in the units of the detector's score."""
     share: PositiveShare = 0.01
-    """Share of flows above the threshold, in each step (`quantile`) or in the benign warm-up
-    (`calibrated`)."""
+    """The share of the flows that score above the threshold, in each step (`quantile`) or in the
+    benign warm-up (`calibrated`)."""
 
 
 class DetectorBase(Frozen):
@@ -28,21 +28,22 @@ class DetectorBase(Frozen):
 
     threshold: Threshold = Threshold()
     learn: bool = True
-    """Keep learning after the warm-up."""
+    """Whether the detectors go on learning after the warm-up."""
 
 
 class MomentsBase(DetectorBase):
     """Common settings of detectors that learn exponentially weighted moments."""
 
     learning_rate: PositiveShare = 0.02
-    """Weight of one step's flows in the exponentially weighted moments."""
+    """The weight of one step's flows in the exponentially weighted moments."""
 
 
 class KnownMoments(MomentsBase):
     """Common settings of detectors that can start from known moments."""
 
     moments: Literal["warmup", "known"] = "warmup"
-    """Initial mean and variance: estimated from the `warmup`, or `known` to be 0 and 1."""
+    """Whether the detector estimates its first mean and variance from the `warmup`, or takes them
+    as `known` to be 0 and 1."""
 
 
 class ZScoreDetector(KnownMoments):
@@ -50,10 +51,11 @@ class ZScoreDetector(KnownMoments):
 
     kind: Literal["zscore"] = "zscore"
     aggregate: Literal["mean_square", "max", "upper_tail"] = "mean_square"
-    """Score of a flow: mean of z squared, the largest absolute z, or -log(1 - Phi(z)) of the largest z,
-    which only detects values above the mean."""
+    """How a flow's z-scores make its score: as the mean of their squares (`mean_square`), as the
+    largest absolute z (`max`), or as -log(1 - Phi(z)) of the largest z (`upper_tail`). The last
+    detects only values above the mean."""
     robust: Added[bool] = False
-    """Learn from values clipped to 3 standard deviations."""
+    """Whether the detector clips values to 3 standard deviations before it learns from them."""
 
 
 class MahalanobisDetector(MomentsBase):
@@ -61,7 +63,8 @@ class MahalanobisDetector(MomentsBase):
 
     kind: Literal["mahalanobis"] = "mahalanobis"
     ridge: Added[Positive] = 1e-3
-    """Added to the correlation matrix's diagonal to keep it invertible with collinear features."""
+    """The detector adds this to the diagonal of the correlation matrix, so that it can invert the
+    matrix even if features are collinear."""
 
 
 class HalfSpaceTreesDetector(DetectorBase):
@@ -69,13 +72,14 @@ class HalfSpaceTreesDetector(DetectorBase):
 
     kind: Literal["half_space_trees"] = "half_space_trees"
     trees: int = Field(10, ge=1, le=1_000)
-    """Trees per node."""
+    """The number of trees of each node."""
     height: int = Field(8, ge=1, le=15)
-    """Height of a tree."""
+    """The height of each tree."""
     size_limit: Added[float] = Field(0.1, ge=0, le=1)
-    """Share of the window below which a descent stops."""
+    """A flow descends no further in a tree once its half-space holds less than this share of the
+    window."""
     window: int = Field(250, ge=1, le=1_000_000)
-    """Size of the reference window of recently learned flows."""
+    """The number of recently learned flows that a detector keeps as its reference."""
 
 
 class IsolationForestDetector(DetectorBase):
@@ -83,15 +87,17 @@ class IsolationForestDetector(DetectorBase):
 
     kind: Literal["isolation_forest"] = "isolation_forest"
     trees: int = Field(100, ge=1, le=1_000)
-    """Trees per node."""
+    """The number of trees of each node."""
     samples: Added[int] = Field(256, ge=2, le=4_096)
-    """Maximum number of flows that a tree is grown from."""
+    """The largest number of flows from which a tree is grown."""
     shared: Added[bool] = False
-    """Use one forest for all nodes, grown from the warm-up of 64 nodes and never refitted."""
+    """Whether all nodes use one forest. That forest is grown from the warm-up of 64 nodes, and is
+    never fitted again."""
     window: int = Field(512, ge=2, le=1_000_000)
-    """Size of the reference window of recently learned flows."""
+    """The number of recently learned flows that a detector keeps as its reference."""
     refit_every: int = Field(50, ge=1)
-    """Learning steps between refits of a node's forest. Refits are staggered across nodes."""
+    """A node fits its forest again after so many steps of learning. The nodes do that in different
+    steps."""
 
 
 class EcodDetector(DetectorBase):
@@ -99,7 +105,7 @@ class EcodDetector(DetectorBase):
 
     kind: Literal["ecod"] = "ecod"
     window: int = Field(512, ge=8, le=100_000)
-    """Size of the reference window of recently learned flows."""
+    """The number of recently learned flows that a detector keeps as its reference."""
 
 
 class HbosDetector(MomentsBase):
@@ -107,7 +113,7 @@ class HbosDetector(MomentsBase):
 
     kind: Literal["hbos"] = "hbos"
     bins: int = Field(10, ge=2, le=1_000)
-    """Bins of equal width over the range of the warm-up."""
+    """The number of bins of equal width that cover the range of the warm-up."""
 
 
 class EwmaDetector(KnownMoments):
@@ -115,7 +121,7 @@ class EwmaDetector(KnownMoments):
 
     kind: Literal["ewma"] = "ewma"
     weight: PositiveShare = 0.1
-    """Weight of the newest flow in the chart's statistic (lambda)."""
+    """The weight of the newest flow in the chart's statistic (lambda)."""
 
 
 class CusumDetector(KnownMoments):
@@ -123,7 +129,7 @@ class CusumDetector(KnownMoments):
 
     kind: Literal["cusum"] = "cusum"
     slack: float = Field(0.5, ge=0)
-    """Half the shift to detect, in standard deviations (k)."""
+    """Half of the shift that the chart should detect, in standard deviations (k)."""
 
 
 DetectorConfig = SerializeAsAny[

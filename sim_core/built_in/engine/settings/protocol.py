@@ -14,19 +14,20 @@ class ConsensusBase(Frozen):
     """Common settings of consensus rules."""
 
     min_turnout: Share = 0.5
-    """Minimum share of registered voters that must vote. Below it, the proposal expires."""
+    """The share of the registered voters that must vote. If fewer vote, the proposal expires."""
     vote_deadline: int = Field(5, ge=1, le=10_000)
-    """Maximum number of steps until a proposal is decided."""
+    """A proposal is decided after at most so many steps."""
     committee: int | None = Field(None, ge=1)
-    """Number of voters sampled for each proposal. Defaults to all nodes, or 100 in networks of more
-    than 1,000 nodes."""
+    """The number of voters that the model draws for each proposal. By default, all nodes vote, or
+    100 nodes if the network has more than 1,000."""
 
 
 class ShareBase(ConsensusBase):
     """Common settings of rules based on vote shares."""
 
     base: Literal["cast", "all"] = "cast"
-    """Denominator of the vote share: votes `cast`, or `all` registered voters."""
+    """Whether the share of accepting votes refers to the votes that were `cast`, or to `all`
+    registered voters."""
 
 
 class MajorityConsensus(ShareBase):
@@ -40,7 +41,7 @@ class SupermajorityConsensus(ShareBase):
 
     kind: Literal["supermajority"] = "supermajority"
     share: float = Field(2 / 3, gt=0.5, le=1)
-    """Share that must accept."""
+    """The share of the votes that must accept a proposal."""
 
 
 class WeightedConsensus(ShareBase):
@@ -75,9 +76,9 @@ class AdversaryBase(Frozen):
     """Common settings of adversaries."""
 
     share: Share = 0.2
-    """Share of nodes that are malicious."""
+    """The share of the nodes that are malicious."""
     count: Added[int | None] = Field(None, ge=0)
-    """Number of malicious nodes. If set, it replaces `share`."""
+    """The number of malicious nodes. If you set it, `share` has no effect."""
 
 
 def malicious_count(adversary: Frozen | None, n_nodes: int) -> int:
@@ -100,7 +101,7 @@ class RandomVoterAdversary(AdversaryBase):
 
     kind: Literal["random_voter"] = "random_voter"
     accept_probability: Added[Share] = 0.5
-    """Probability that it accepts."""
+    """The probability that a malicious node accepts a proposal."""
 
 
 class FlipperAdversary(AdversaryBase):
@@ -126,7 +127,7 @@ class SleeperAdversary(AdversaryBase):
 
     kind: Literal["sleeper"] = "sleeper"
     wake_reputation: float = Field(0.8, gt=0, lt=1)
-    """Mean reputation at which a sleeper starts to collude."""
+    """The mean reputation at which a sleeper starts to collude."""
 
 
 class SybilAdversary(AdversaryBase):
@@ -134,7 +135,7 @@ class SybilAdversary(AdversaryBase):
 
     kind: Literal["sybil"] = "sybil"
     join_step: int = Field(30, ge=1)
-    """Step at which the sybils join the network."""
+    """The step at which the sybils join the network."""
 
 
 AdversaryConfig = SerializeAsAny[
@@ -157,34 +158,37 @@ class SignatureConfig(Frozen):
     """Creation and matching of attack signatures."""
 
     min_support: int = Field(3, ge=1, le=1_000)
-    """Minimum number of flagged flows, not already blacklisted, for a proposal."""
+    """A node proposes a signature only if it has flagged at least so many flows that its blacklist
+    does not match."""
     cooldown_steps: int = Field(10, ge=0, le=100_000)
-    """Minimum steps between two proposals from one node."""
+    """A node waits at least so many steps between two proposals."""
     match_radius: Positive = 2.0
-    """A flow matches if its scaled root mean square distance to the centroid is at most this."""
+    """A flow matches a signature if its scaled root mean square distance to the signature's
+    centroid is at most this."""
     min_scale: Added[Positive] = 0.5
-    """Minimum scale of a feature. Without it, a few equal flows would give a signature that matches
-    nothing else."""
+    """The smallest scale that a feature of a signature can have. Without this limit, a few equal
+    flows would give a signature that matches nothing else."""
 
 
 class VotingConfig(Frozen):
     """How honest nodes vote on a signature."""
 
     mode: Literal["detector", "competence"] = "detector"
-    """`detector` uses the node's detector and recent flows; `competence` votes correctly with a
-    fixed probability."""
+    """With `detector`, a node judges a signature by its own detector and its recent flows. With
+    `competence`, it votes correctly with a fixed probability."""
     competence: Share = 0.8
-    """Probability of a correct vote in `competence` mode."""
+    """The probability of a correct vote in the mode `competence`."""
     max_benign_coverage: Share = 0.05
     """A node rejects signatures that match more than this share of its recent flows."""
     unseen: Literal["judge", "abstain"] = "judge"
-    """Whether a node votes (`judge`) or abstains when too few recent flows are near the centroid."""
+    """Whether a node still votes (`judge`) or does not (`abstain`), if too few of its recent flows
+    are near the signature's centroid."""
     unseen_neighbours: Added[int] = Field(3, ge=1, le=32)
-    """Recent flows that must be near a centroid for it to count as seen."""
+    """A node counts a centroid as seen if at least so many of its recent flows are near it."""
     unseen_radius: Added[Positive] = 4.0
-    """Largest scaled root mean square distance that counts as near."""
+    """A flow counts as near a centroid up to this scaled root mean square distance."""
     min_history: Added[int] = Field(8, ge=0, le=32)
-    """A node with fewer recent flows abstains."""
+    """A node abstains if it has fewer recent flows than this."""
 
 
 SECTIONS = ("consensus", "adversary", "voting", "signature")
@@ -198,16 +202,17 @@ class InterventionConfig(Frozen):
     """
 
     step: int | None = Field(None, ge=1, le=10_000_000)
-    """First step with the new policy. Null means never. A step at or beyond the horizon takes
-    effect only if you extend the run."""
+    """The first step with the new policy. With null, the policy never changes. A step at or beyond
+    the horizon takes effect only if you extend the run."""
     consensus: ConsensusConfig | None = None
-    """New consensus rule, with the same number of voters. Null keeps the original."""
+    """The new consensus rule, which must have the same number of voters. Null keeps the original
+    rule."""
     adversary: AdversaryConfig | None = None
-    """New adversary. Null keeps the original. Neither may be `sybil`."""
+    """The new adversary. Null keeps the original adversary. Neither of the two may be `sybil`."""
     voting: VotingConfig | None = None
-    """New `voting` section. Null keeps the original."""
+    """The new section `voting`. Null keeps the original section."""
     signature: SignatureConfig | None = None
-    """New `signature` section. Null keeps the original."""
+    """The new section `signature`. Null keeps the original section."""
 
     @property
     def replaced(self) -> dict[str, Any]:

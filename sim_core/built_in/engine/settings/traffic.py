@@ -17,40 +17,44 @@ class Campaign(Frozen):
     """An attack campaign: its family, timing, targets and volume."""
 
     family: AttackFamily
-    """Attack family."""
+    """The family of the attack."""
     start: int = Field(ge=0)
-    """First step of the campaign (absolute)."""
+    """The first step of the campaign, counted from the start of the run."""
     duration: int = Field(ge=1)
-    """Length in steps."""
+    """The length of the campaign in steps."""
     node_share: PositiveShare = 1.0
-    """Share of nodes under attack (spread `static`)."""
+    """The share of the nodes that are attacked, with `spread=static`."""
     flow_share: PositiveShare = 0.2
-    """Share of a targeted node's flows that belong to the attack."""
+    """The share of an attacked node's flows that belong to the attack."""
     intensity: Positive = 1.0
-    """Multiplier for the family's feature shift."""
+    """The factor by which the campaign multiplies the family's shift of the features."""
     spread: Literal["static", "worm"] = "static"
-    """`static` targets a fixed set of nodes; with `worm`, infected nodes infect their neighbours."""
+    """With `static`, the campaign attacks a fixed set of nodes. With `worm`, infected nodes infect
+    their neighbours."""
     first_infected: int = Field(1, ge=1)
-    """Nodes infected at the start (spread `worm`)."""
+    """The number of nodes that are infected at the start, with `spread=worm`."""
     transmission: Share = 0.05
-    """Probability that an infectious node infects a neighbour in a step (spread `worm`)."""
+    """The probability that an infectious node infects a neighbour in a step, with `spread=worm`."""
     infectious_steps: int | None = Field(None, ge=1)
-    """Steps that a node stays infectious (spread `worm`). Defaults to the rest of the campaign."""
+    """The number of steps for which a node stays infectious, with `spread=worm`. The default is the
+    rest of the campaign."""
 
 
 class CampaignTraffic(Frozen):
     """Common settings of sources with an attack schedule."""
 
     warmup_flows: int = Field(256, ge=8, le=100_000)
-    """Benign flows per node used to fit the detector and threshold before step 0."""
+    """The number of benign flows to which each node fits its detector and threshold before step
+    0."""
     campaigns: tuple[Campaign, ...] = Field((), max_length=64)
-    """Schedule of attacks."""
+    """The schedule of attacks, as a list of campaigns."""
     drift: float = Field(0.0, ge=0)
-    """Drift of each node's traffic: standard deviations of every feature in 1,000 steps, up or down."""
+    """How far every feature of a node's traffic drifts up or down in 1,000 steps, in standard
+    deviations."""
     day_amplitude: float = Field(0.0, ge=0)
-    """Amplitude of the day cycle of the volume features, in standard deviations."""
+    """How far the volume features rise and fall over a day, in standard deviations."""
     day_steps: Added[int] = Field(1_440, ge=2)
-    """Length of a day."""
+    """The length of a day in steps."""
 
 
 class SyntheticTraffic(CampaignTraffic):
@@ -58,7 +62,8 @@ class SyntheticTraffic(CampaignTraffic):
 
     kind: Literal["synthetic"] = "synthetic"
     mixture_alpha: Positive = 1.0
-    """Dirichlet concentration of each node's service mix. Smaller values make nodes differ more."""
+    """The concentration of the Dirichlet distribution from which each node draws its mix of
+    services. Smaller values make the nodes differ more."""
 
 
 class GaussianTraffic(CampaignTraffic):
@@ -66,32 +71,38 @@ class GaussianTraffic(CampaignTraffic):
 
     kind: Literal["gaussian"] = "gaussian"
     features: int = Field(1, ge=1, le=256)
-    """Features of a flow; a campaign shifts each by `intensity` standard deviations."""
+    """The number of features of a flow. A campaign shifts each feature by `intensity` standard
+    deviations."""
 
 
 class ReplayTraffic(Frozen):
     """Common settings of sources that replay recorded flows."""
 
     path: str | None = None
-    """Data file or folder. Built-in data sets default to their folder in QUORUMLAB_DATA."""
+    """The file or folder with the data. For a built-in data set, the default is its folder in
+    QUORUMLAB_DATA."""
     split: Literal["iid", "dirichlet", "column", "time"] = "iid"
-    """Assignment of rows to nodes: all rows to every node (`iid`), Dirichlet(`split_alpha`) over
-    labels, by an id `column`, or in consecutive `time` slices."""
+    """Which rows a node gets. With `iid`, every node gets all rows. With `dirichlet`, each node
+    gets its own mix of labels. With `column`, an id column decides, and with `time`, the nodes get
+    consecutive slices."""
     split_alpha: Positive = 1.0
-    """Concentration of the `dirichlet` split. Smaller values make the nodes' labels differ more."""
+    """The concentration of the `dirichlet` split. Smaller values make the nodes' labels differ
+    more."""
     order: Literal["random", "time"] = "random"
-    """`random`: each flow is drawn from the node's rows with replacement; `time`: each row once,
-    in order of time."""
+    """With `random`, a node draws each flow from its rows, with replacement. With `time`, it
+    replays each row once, in order of time."""
     attack_share: Share | None = None
-    """Share of attack flows. Order `random` samples at this rate; `time` drops surplus rows at
-    random. Defaults to the share in the data."""
+    """The share of the flows that are attacks. With `order=random`, the nodes draw attacks at this
+    rate. With `order=time`, quorumlab drops surplus rows at random. The default is the share in the
+    data."""
     transform: Literal["none", "log1p"] = "none"
-    """Transform of the numeric columns before scaling; `log1p` keeps the sign."""
+    """The transform that quorumlab applies to the numeric columns before it scales them. `log1p`
+    keeps the sign of a value."""
     symbolic: Literal["drop", "one_hot"] = "drop"
-    """Drop categorical columns, or one-hot encode them."""
+    """Whether quorumlab drops the categorical columns, or gives them a one-hot encoding."""
     warmup_share: PositiveShare = 0.5
-    """Share of benign rows held out to fit the scaler, detector and threshold when there is no
-    separate warm-up file. Order `time` takes the first rows."""
+    """The share of the benign rows that quorumlab holds out to fit the scaler, detector and
+    threshold, if there is no separate warm-up file. With `order=time`, it takes the first rows."""
 
 
 class NslKddTraffic(ReplayTraffic):
@@ -99,11 +110,11 @@ class NslKddTraffic(ReplayTraffic):
 
     kind: Literal["nsl_kdd"] = "nsl_kdd"
     file: Literal["KDDTest+.txt", "KDDTrain+_20Percent.txt"] = "KDDTest+.txt"
-    """File to replay."""
+    """The file to replay."""
     warmup_file: Literal["KDDTest+.txt", "KDDTrain+_20Percent.txt"] = "KDDTrain+_20Percent.txt"
-    """File whose benign rows are used to fit the scaler, detector and threshold."""
+    """The file to whose benign rows quorumlab fits the scaler, detector and threshold."""
     split_column: Literal["service", "protocol_type", "flag"] = "service"
-    """Column that assigns rows to nodes with `split=column`."""
+    """The column that assigns rows to nodes with `split=column`."""
 
 
 class SmtpTraffic(ReplayTraffic):
@@ -132,14 +143,17 @@ class NabTraffic(Frozen):
 
     kind: Literal["nab"] = "nab"
     path: str | None = None
-    """Data file or folder. Built-in data sets default to their folder in QUORUMLAB_DATA."""
+    """The file or folder with the data. For a built-in data set, the default is its folder in
+    QUORUMLAB_DATA."""
     files: tuple[NabFile, ...] = Field(("ec2_network_in_257a54",), min_length=1)
-    """Streams, assigned to nodes round-robin. Each row is one flow, replayed in time order."""
+    """The streams, which the nodes get in turn. Each row is one flow, and a node replays the rows
+    in order of time."""
     lags: int = Field(1, ge=1, le=256)
-    """Features of a flow: the value and the `lags - 1` before it."""
+    """The number of features of a flow. They are the stream's value and the `lags - 1` values
+    before it."""
     warmup_share: PositiveShare = 0.15
-    """Initial share of rows (at most 750 rows) used to fit the scaler, detector and threshold. This
-    is NAB's probationary period."""
+    """The share of a stream's first rows, at most 750 rows, to which quorumlab fits the scaler,
+    detector and threshold. This is NAB's probationary period."""
 
 
 TABLES_FOLDER = "QUORUMLAB_TABLES"
@@ -152,26 +166,28 @@ class TableColumns(Frozen):
     """Roles of a table's columns."""
 
     label: str | None = None
-    """Label column. Detected by default."""
+    """The column with the labels. By default, quorumlab detects it."""
     benign: Texts | None = Field(None, min_length=1)
-    """Benign labels; * is a wildcard. Every other label is an attack family. Case and surrounding
-    spaces are ignored. Defaults to the known data set's labels, or 0, false, normal, benign and
-    background."""
+    """The labels of benign rows, with * as a wildcard. Every other label is an attack family. Case
+    and surrounding spaces do not matter. The default is the benign labels of a known data set, or
+    else 0, false, normal, benign and background."""
     numeric: Texts | None = None
-    """Numeric feature columns. Defaults to all except row numbers, times, identifiers, addresses
-    and ports."""
+    """The numeric columns that become features. By default, quorumlab takes all except row numbers,
+    times, identifiers, addresses and ports."""
     symbolic: Texts = ()
-    """Categorical columns."""
+    """The columns that hold categories."""
     ignore: Texts = ()
-    """Columns to ignore."""
+    """The columns that quorumlab leaves out."""
     node: str | None = None
-    """Id column that assigns rows to nodes with `split=column`."""
+    """The id column that assigns rows to nodes with `split=column`."""
     time: str | None = None
-    """Time column to sort by. Defaults to the row order."""
+    """The column with the times by which quorumlab sorts the rows. By default, the rows keep their
+    order."""
     bytes_transferred: str | None = None
-    """Column with a flow's size in bytes, stored in its ledger entry."""
+    """The column with a flow's size in bytes, which the flow's ledger entry stores."""
     protocol: str | None = None
-    """Column with a flow's protocol (name or IANA number), stored in its ledger entry."""
+    """The column with a flow's protocol, as a name or an IANA number, which the flow's ledger entry
+    stores."""
 
 
 class TableTraffic(ReplayTraffic):
@@ -179,18 +195,20 @@ class TableTraffic(ReplayTraffic):
 
     kind: Literal["table"] = "table"
     transform: Literal["none", "log1p"] = "log1p"
-    """Transform of the numeric columns before scaling; `log1p` keeps the sign."""
+    """The transform that quorumlab applies to the numeric columns before it scales them. `log1p`
+    keeps the sign of a value."""
     columns: TableColumns = TableColumns()
     """Column roles; npz files have `X` (columns x0, x1, ...) and `y` (column y)."""
     missing: Missing | None = None
-    """Handling of missing and infinite values: `drop` the row, replace with `zero`, or `refuse` the
-    file. Defaults to the known data set's setting, or `drop`."""
+    """What quorumlab does with a missing or infinite value: `drop` the row, replace the value with
+    `zero`, or `refuse` the file. The default is the setting of a known data set, or else `drop`."""
     max_mb: int = Field(1_000, ge=1)
-    """Maximum megabytes of text to use. Larger files are subsampled to every n-th row."""
+    """How many megabytes of text quorumlab uses at most. Of a larger file, it takes every n-th
+    row."""
     catalogue: str | None = None
-    """YAML catalogue of your own data sets, which are recognised by their columns."""
+    """A YAML catalogue of your own data sets, which quorumlab then recognises by their columns."""
     warmup_path: str | None = None
-    """Separate file whose benign rows are used to fit the scaler, detector and threshold."""
+    """A separate file to whose benign rows quorumlab fits the scaler, detector and threshold."""
 
     @model_validator(mode="after")
     def _check_split(self) -> TableTraffic:
