@@ -1,4 +1,26 @@
-"""Content hashes of plain values, files and source code."""
+"""The hashes from which run keys are made: of plain values, of files and of source code.
+
+A hash must change whenever a result may change. Otherwise it should stay the same, because a new
+key makes users simulate their runs again. So each kind of input has its own function:
+
+- `content_hash` hashes plain values as *canonical JSON*, which has sorted keys and no spaces. The
+  order in which settings were given then does not matter.
+- `sha256_of_file` hashes the bytes of a data file, so a file that was only moved keeps its hash.
+- `code_hash` hashes a Python package by the `meaning` of its modules. That is their syntax tree
+  without comments, docstrings, formatting, and the arguments of `raise`.
+- `library_versions` stands for the code of installed libraries, which is not hashed.
+
+For example, these two modules have the same code hash, but `rate < 1` would give another:
+
+    if rate < 0:                       if rate<0:  # a rate is a count per hour
+        raise ValueError("bad")            raise ValueError(f"the rate {rate} is negative")
+
+A user's model may catch an exception and use its arguments as a result. `meaning` therefore has the
+option `keep_errors`, with which those arguments count.
+
+Stored keys contain these hashes, so no function here may change what it returns for the same
+input. `runs/plan.py` shows what a whole run key consists of.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +54,7 @@ def content_hash(value: Any) -> str:
 
 
 def content_hash_in_parts(value: list[Any]) -> str:
-    """Return the `content_hash` of nested lists, in which an iterator stands for a very long one.
+    """Return the `content_hash` of nested lists, in which an iterator stands for a very long list.
 
     >>> content_hash_in_parts([[iter(range(2_500))], "a"]) == content_hash([[[*range(2_500)]], "a"])
     True
@@ -91,6 +113,7 @@ def cached_sha256(path: Path) -> str:
 
 @cache
 def _cached_sha256(path: Path, _stamp: tuple[int, int]) -> str:
+    """Hash a file. `_stamp` is only there to be a part of the cache's key."""
     return sha256_of_file(path)
 
 
@@ -108,6 +131,7 @@ def code_hash(package: Path) -> str:
         content = path.read_bytes()
         if path.suffix == ".py":
             content = meaning(content.decode("utf-8")).encode()
+        # With the name and the length, text that moves from one file to the next changes the hash.
         digest.update(f"{name}\0{len(content)}\0".encode() + content)
     return digest.hexdigest()
 
@@ -116,7 +140,7 @@ def package_folder(module: str) -> Path:
     """Return the path of a loaded module's top-level package, skipping namespace packages.
 
     Raises:
-        OSError: it has no file.
+        OSError: the module has no file.
     """
     parts = module.split(".")
     for depth in range(1, len(parts) + 1):

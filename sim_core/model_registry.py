@@ -1,4 +1,17 @@
-"""Registry of built-in models and models from installed packages."""
+"""Find a model by the name in the setting `model`.
+
+Settings and stored runs hold only that name, so the driver, a worker and a later command can each
+find the model by themselves. There are three sources:
+
+- `network` is the built-in model.
+- `external` is the one `Model` that runs all the models that users bring. `--model shop.py:Shop`
+  sets `model=external`, and puts the user's file into the setting `program`.
+- Any other name is a plug-in: an entry point of an installed package, in `quorumlab.models`.
+
+`load_model` imports a model when it is first needed, and checks that it is a valid `Model`. Code
+that only reads stored runs calls `stored_model` instead. If a plug-in has been uninstalled, that
+function returns `ABSENT`, with which the plug-in's results can still be read, but not extended.
+"""
 
 from __future__ import annotations
 
@@ -89,7 +102,7 @@ def _checked(name: str, entry: EntryPoint) -> Model:
 
 
 def _problem_of(model: object, name: str) -> str | None:
-    if isinstance(model, wide_model.Model):  # the releases did not check any of this
+    if isinstance(model, wide_model.Model):  # released plug-ins never had to pass these checks
         return None
     if not isinstance(model, Model):
         return "is not a Model. Point to an instance of a subclass of quorumlab.Model"
@@ -133,13 +146,13 @@ def stored_model(name: str) -> Model:
 
 
 class Absent(wide_model.Model):
-    """Stands in for a plug-in that is not installed. It has the defaults of every model."""
+    """Stands in for a plug-in that is not installed. It has the defaults of all capabilities."""
 
     name = "absent"
 
     @property
     def experiment(self) -> type[ExperimentConfig]:
-        """The common settings; the model's own are kept unchecked."""
+        """The common settings. The plug-in's own settings are kept without a check."""
         return AnyExperiment
 
     def version(self) -> str:

@@ -1,7 +1,33 @@
 """Optional capabilities of a model. To offer one, inherit from it as well as from `Model`.
 
-Each class also holds the defaults for models without that capability. The engine therefore asks
-every model in the same way: `Sizing.of(model).size(settings)`.
+The engine can do more with some models than with others. If each option were a method of `Model`,
+the author of a simple model would face dozens of them. If the engine asked with `hasattr`, each
+caller would need a default of its own. So each group of options is a small class, whose methods are
+the defaults for models without that capability. The engine asks every model in the same way:
+
+    Sizing.of(model).size(settings)
+
+For the built-in model, which inherits from `Sizing`, `of` returns the model, and the answer is its
+number of nodes. For a model that does not, `of` returns a plain `Sizing()`, and the answer is 1.
+A method `size` on such a model would be ignored without a word, so `misused_capability` refuses
+that model when it is loaded.
+
+Each capability answers one question. Its main caller is in parentheses.
+
+- `Preparation`: what must be added to the settings, or stored, first? (`flows/config/values.py`)
+- `Sizing`: how large is a run, and how many replicates advance together? (`runs/batch.py`)
+- `Checkpointing`: is a saved state valid, and must it be signed? (`runs/checkpoints.py`)
+- `Branching`: from which step on do the settings change? (`runs/warm_ups.py`)
+- `PointNames`: which settings tell points apart? (`flows/config/compose.py`)
+- `Placement`: what does a run need from a machine? (`tasks/simulate.py`)
+- `LookAhead`: can the next runs be prepared together? (`runs/batch.py`)
+- `SeedCheck`: does the same seed give the same results? (`tasks/simulate.py`)
+- `Rehearsing`: what else can a dry run find out? (`flows/speed/estimates/notes.py`)
+- `Hashing`: how are the rows of a step hashed? (`ledger/verify.py`)
+- `OwnEntries`: which rows does a step store? (`runs/simulate.py`)
+
+Further capabilities have modules of their own: `provenance`, `recording`, `seeds`, `warm_ups` and
+`sim_core/project_versions.py`.
 """
 
 from __future__ import annotations
@@ -81,7 +107,7 @@ class Sizing(Capability):
         return 0.0
 
     def least_step_seconds(self, settings: Any) -> float:
-        """Return a time in which no processor can simulate a step. 0 if it is unknown."""
+        """Return a lower bound on the time of a step on any processor, or 0 if none is known."""
         return 0.0
 
 
@@ -128,7 +154,8 @@ class PointNames(Capability):
     informative_keys: ClassVar[tuple[str, ...]] = ()
     """Endings of the keys that are shown even if only some points have them, all with one value."""
     change_section: ClassVar[str | None] = None
-    """The section whose parts replace the sections of the same name, from its key `step` on."""
+    """The name of the section that describes a change in mid-run. From the step in its key `step`
+    on, its other keys replace the sections of the same names."""
 
 
 class Placement(Capability):
@@ -150,7 +177,7 @@ class Placement(Capability):
         return settings
 
     def load_in_worker(self) -> None:
-        """Load libraries in a worker process, before each batch. No user's program shares it."""
+        """Load libraries before each batch, in a worker whose process no user's program shares."""
 
 
 class LookAhead(Capability):
@@ -191,7 +218,10 @@ class Rehearsing(Capability):
     def notes_without_rehearsal(
         self, settings: Any, results: Metrics | None, details: Mapping[str, Any]
     ) -> Sequence[Note]:
-        """Return notes on runs that are too long to rehearse. `results` are of one that has ended."""
+        """Return notes on runs that are too long to rehearse.
+
+        `results` are those of a run that has ended, if there is one.
+        """
         return ()
 
 
@@ -203,7 +233,7 @@ class Hashing(Capability):
         return digest_records(kind, n, records)
 
     def as_of(self, version: str) -> Model | None:
-        """Return the model whose `digest` hashed the stored runs of a version. None if it is this one."""
+        """Return the model whose `digest` hashed the stored runs of a version, or None for this model."""
         return None
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 MAX_PRINTED_BYTES = 2**18
-"""Of a run's output, the last ones are kept."""
+"""Only so many bytes from the end of a run's printed output are kept."""
 
 
 class NewOutput(NamedTuple):
@@ -16,16 +16,17 @@ class NewOutput(NamedTuple):
 
     content: bytes = b""
     is_first: bool = False
-    """Whether it takes the place of what came before."""
+    """Whether the content replaces the output so far. Otherwise it continues that output."""
 
 
 class Look(NamedTuple):
     """Where a run stands."""
 
     step: int
-    """Steps that it has completed."""
+    """The number of steps that the run has completed."""
     stack: Callable[[], str]
-    """Returns its stack, in any process of its machine. It can be pickled."""
+    """Returns the run's stack. It can be pickled, and called in any process of the run's
+    machine."""
     printed: NewOutput = NewOutput()
 
 
@@ -35,9 +36,9 @@ class Evidence:
 
     step: int = 0
     stack: str = ""
-    """Where it stood, if it was stopped."""
+    """Where the run stood, if it was stopped."""
     files: Mapping[str, bytes] = field(default_factory=dict)
-    """What it has printed and written, by relative path."""
+    """What the run has printed and written, by relative path."""
 
 
 class SeparateProcess(ABC):

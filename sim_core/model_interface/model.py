@@ -3,6 +3,16 @@
 The engine plans runs, executes them in segments, stores them in a ledger, and validates and
 compares them. A model only has to name its settings and start a `Simulation`. It can do more by
 also inheriting from the classes in `capabilities`. `StepModel` is the easiest way to write one.
+
+Two methods decide when a stored run is reused, because the run key hashes what they return:
+
+- `version` stands for the model's code. By default it is a code hash of the model's whole package,
+  with the versions of its libraries. A number kept by hand would reuse wrong results as soon as
+  someone forgets to raise it.
+- `identity` stands for the settings. By default it has all of them except `simulation.steps`, so a
+  run of 200 steps has the key of a run of 100, and goes on from its last checkpoint. A model whose
+  early steps depend on the number of steps must add that number. A model that reads a data file
+  should add the file's hash, since the path alone does not show an edit.
 """
 
 from __future__ import annotations

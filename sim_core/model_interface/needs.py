@@ -14,7 +14,8 @@ class RunKind(NamedTuple):
     cpus: int = 1
     memory_mb: int | None = None
     process: Hashable = None
-    """Runs that differ in this cannot share a process, so changing between them takes time."""
+    """Runs that differ in this value cannot share a process, so changing between them takes
+    time."""
 
 
 @dataclass(frozen=True)
@@ -29,9 +30,10 @@ class Needs:
     requirements: tuple[str, ...] = ()
     """Lines for pip, for a node of a cluster that lacks the model's libraries."""
     pack: Callable[[Path], None] | None = None
-    """Writes files into a folder that travels to the nodes, where `Model.on_node` gets it."""
+    """Writes files into a folder that travels to the nodes, where `Placement.on_node` gets it."""
     other_inputs: Callable[[Any, Mapping[str, Any]], list[str]] | None = None
-    """Given a run's settings and details, names what it has read that is different on this machine."""
+    """Given a run's settings and details, returns the names of the inputs that the run has read,
+    and that are different on this machine."""
     by_point: Callable[[Any], RunKind] | None = None
     """Given a point's settings, returns the kind of its runs."""
     variables: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)

@@ -9,11 +9,12 @@ from typing import Literal, NamedTuple
 WRITTEN = "written"
 """The folder among a run's files that has the content of its outputs."""
 MAX_SMALL_BYTES = 16 * 2**20
-"""Size of a run's files that travel with its result and are always kept. The smallest come first."""
+"""Up to this total size, a run's files travel with its result and are always kept. The smallest
+files are chosen first."""
 
 
 class FilePlace(NamedTuple):
-    """Content that ends a file on the machine where a run was executed."""
+    """Where content is, on the machine that executed a run: in a file, from byte `begin` to the end."""
 
     path: Path
     begin: int = 0
@@ -24,7 +25,7 @@ class Output:
     """A file, folder or link that a run has made or changed."""
 
     name: str
-    """Its path from the folder in which the run started."""
+    """The path, relative to the folder in which the run started."""
     kind: Literal["file", "appended", "folder", "link"]
     """The content of an `appended` file is only the part that the run has added."""
     mode: int = 0o644
@@ -59,7 +60,7 @@ class Output:
 
     @property
     def has_content(self) -> bool:
-        """Whether it is among the run's files."""
+        """Whether the output has content among the run's files. Folders and links have none."""
         return self.kind in ("file", "appended")
 
 

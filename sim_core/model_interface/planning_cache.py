@@ -1,4 +1,14 @@
-"""A cache that lasts while one experiment is planned, so that all its points see the same files."""
+"""A cache that lasts while one experiment is planned, so that all its points see the same files.
+
+The engine asks a model about each point separately. To answer, the model may have to store the
+user's project or try the user's code, which is slow. And if the user saved a file in between, two
+points of one experiment would get different answers. So the caller opens `planning_cache` around
+the whole work, and the model asks `current_planning_cache().once(key, find)`.
+
+The cache is a context variable, because the released methods of `Model` have no argument for it. It
+ends with its block, so the next experiment of a long-lived process, such as a notebook, sees the
+user's edits. Outside such a block, nothing is cached.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +30,7 @@ class PlanningCache:
     """The workspace, if it was chosen apart from the composed values."""
     facts: dict[str, Any] = field(default_factory=dict)
     experiment: str | None = None
-    """Its name, once that is known."""
+    """The name of the experiment, once that is known."""
 
     def once(self, key: str, find: Callable[[], Fact]) -> Fact:
         """Return what `find` returned the first time that this key was asked for."""

@@ -21,13 +21,13 @@ class Source(NamedTuple):
     name: str
     short_name: str
     version: str | None = None
-    """None if it is `Model.version`."""
+    """The version of that code, or None if it is `Model.version`."""
     commit: str | None = None
     has_uncommitted_changes: bool = False
 
     @property
     def title(self) -> str:
-        """Its name without the folder of its file."""
+        """The name of the code, without the folder of its file."""
         return (
             self.name.rpartition("/")[2]
             if self.name.startswith("/") and ".py:" in self.name
@@ -41,7 +41,7 @@ class Provenance(Capability):
     version_keys: ClassVar[tuple[str, ...]] = ()
     """Settings whose changes `changed_files` describes."""
     noted_keys: ClassVar[tuple[str, ...]] = ()
-    """The settings that quorumlab notes by itself, and that no user has chosen."""
+    """The settings that quorumlab fills in by itself, and that no user has chosen."""
     name_key: ClassVar[str] = "model"
     """The setting that says which code is run."""
 
@@ -70,7 +70,7 @@ class Provenance(Capability):
         return False
 
     def can_reuse(self, settings: Stored, details: Stored) -> bool:
-        """Return whether a stored result, with these `Progress.details`, answers a run of its key."""
+        """Return whether a stored result with these `Progress.details` can stand for a run of its key."""
         return True
 
     def can_share(self, settings: Any, details: Stored, folder: Path) -> bool:
@@ -85,7 +85,7 @@ class Provenance(Capability):
         return None
 
     def how_it_runs(self, config: Stored) -> Sequence[Note]:
-        """Return how a point drives the model. The report shows it."""
+        """Return notes on how the model is called at a point. The report shows them."""
         return ()
 
     def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:

@@ -13,9 +13,9 @@ class TableSizes(NamedTuple):
 
     kept: float
     whole: float
-    """With every collection."""
+    """The size if the run kept every collection."""
     least: float
-    """With the last collection alone."""
+    """The size if the run kept only its last collection."""
     share_of_limit: float
     """What is kept, as a share of the most that one run may keep."""
     shortened: tuple[str, ...]

@@ -12,14 +12,14 @@ from quorumlab.sim_core.model_interface.capabilities import Capability
 class SingleSeed(Capability):
     """One number decides a run's randomness, so `experiment.seeds` can give it as `Replicate.seed`.
 
-    Other models make their streams of the root seed and the replicate's number.
+    Other models derive their random streams from the root seed and the replicate's number.
     """
 
     def expect_seeds(self, settings: Any, seeds: Sequence[int]) -> None:
         """Check that a point can get these seeds as they are.
 
         Raises:
-            ConfigurationError: it cannot.
+            ConfigurationError: the point cannot take them.
         """
         del seeds
         raise ConfigurationError(

@@ -25,7 +25,8 @@ class Replicate:
     """One of several runs of the same settings."""
 
     seed: int
-    """The root seed, which replicates share. With `experiment.seeds`, the replicate's own."""
+    """The root seed, which all replicates share. With `experiment.seeds`, it is this replicate's
+    own seed."""
     number: int
     state: Arrays | None = None
     """State to resume from, taken from `Progress.state`. None starts at step 0."""
@@ -36,7 +37,8 @@ class Progress:
     """Output of one replicate over a range of steps."""
 
     results: Metrics
-    """Metrics of the run so far, as if it ended here. Empty if only its end can tell."""
+    """The metrics of the run so far, as if it ended here. It is empty if the model has results only
+    at the end of a run."""
     state: Arrays | None = None
     """State needed to resume. With None, an interrupted run restarts from step 0."""
     metrics: Mapping[str, NDArray[np.float64]] = field(default_factory=dict)
@@ -72,7 +74,7 @@ class Progress:
     large_files: Mapping[str, FilePlace] = field(default_factory=dict)
     """Further `files` that are too large for memory. The engine removes them once it has read them."""
     outputs: Outputs | None = None
-    """Which of the files belong into the user's folder, once the ledger has the run."""
+    """Says which of the files belong in the user's folder, once the ledger has the run."""
     has_started_over: bool = False
     """Whether a resumed run could not use its state, so that these are its steps from step 0."""
     isolation_seconds: float = 0.0
@@ -113,7 +115,8 @@ class ExecutionOptions:
     memory_mb: int | None = None
     """Memory limit for the model's separate processes, in MiB."""
     times_checkpoints: bool = False
-    """Whether `checkpoint.every` is null, which leaves them to the model; see `Progress.step`."""
+    """Whether the model chooses when to take checkpoints, because `checkpoint.every` is null. See
+    `Progress.step`."""
     is_checked: bool = False
     """Whether to repeat this run, see `SeedCheck`."""
     is_trial: bool = False

@@ -1,4 +1,19 @@
-"""The easiest way to write a model: a first state, and a function for one step."""
+"""The easiest way to write a model: a first state, and a function for one step.
+
+The engine demands that a resumed run equals an uninterrupted one. That is easy to break, and the
+mistake shows only after a kill. `StepModel` therefore makes every run go the way of a resumed one.
+For each step, it does the following:
+
+1. It restores the state from arrays, exactly as it would from a checkpoint.
+2. It makes a new random generator from the seed, the replicate and the number of the step. No
+   generator's state then needs to be saved.
+3. It calls `step`, and checks that the model has not changed its own attributes.
+4. It saves the state as arrays again. A state that cannot be saved thus fails in the first step.
+
+For example, `{"count": 3, "wealth": np.zeros(5)}` is saved as the arrays `number:count` and
+`array:wealth`. The prefix says that `count` comes back as a Python number. A checkpoint also has
+the number of finished steps, and the last metrics under names such as `result:gini`.
+"""
 
 from __future__ import annotations
 
@@ -72,6 +87,8 @@ class StepModel(Model, Sizing):
         del options
         (replicate,) = replicates
         if not self.reads_horizon:
+            # The run key lacks the horizon, so results must not depend on it. Without the
+            # attribute, a model that reads it fails at once, and `_call` explains why.
             section = settings.simulation.model_copy()
             del vars(section)["steps"]
             settings = settings.model_copy(update={"simulation": section})
@@ -146,6 +163,7 @@ class _SteppedRun:
 def _attributes(model: StepModel) -> dict[str, tuple[Any, int]]:
     """Return each attribute of a model and of its class, with its length if it is a container."""
     every = vars(type(model)) | vars(model)
+    # The length shows a change in place, such as `self.history.append(...)`.
     return {k: (v, len(v) if isinstance(v, list | dict | set) else 0) for k, v in every.items()}
 
 

@@ -12,9 +12,10 @@ from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.simulation import Arrays
 
 INTERVENTION = "intervention"
-"""The section of the settings that holds a change in mid-run. Like `parameters`, it is no one model's own."""
+"""The section of the settings that holds a change in mid-run. The engine knows this name for all
+models, as it knows `parameters`."""
 CHANGE_STEP, APPLY = "step", "apply"
-"""Its keys for when the change happens, and for a function that makes it."""
+"""The keys of that section for the step of the change, and for a function that makes the change."""
 
 
 class WarmUp(NamedTuple):
@@ -25,7 +26,8 @@ class WarmUp(NamedTuple):
     end: int | None
     """The step of the run's intervention. None if it has none."""
     version: str = ""
-    """Of the model's code. It is no part of `settings`, since an edit may concern only later steps."""
+    """The version of the model's code. It is no part of `settings`, since an edit may concern only
+    later steps."""
 
 
 class StoredWarmUps(Capability):

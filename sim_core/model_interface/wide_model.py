@@ -1,4 +1,13 @@
-"""`Model` as the releases before 0.3.0 offered it, with every optional method in one class."""
+"""`Model` as the releases before 0.3.0 offered it, with every optional method in one class.
+
+Plug-ins of those releases inherit from `quorumlab.sim_core.simulation.Model`, which is this class.
+It inherits from the capabilities that had their methods in it, so the engine treats it like any
+other model. Where a method has a new name, the new one calls the old one: the engine asks for
+`notes_on`, and gets what the plug-in's `describe` yields.
+
+`ReleasedMembers` serves the other direction, for programs that call an old method on one of
+quorumlab's own models. New models should use `model.Model`.
+"""
 
 from __future__ import annotations
 
