@@ -1,4 +1,15 @@
-"""Inputs to a network's run key: settings, data files, plug-ins and the code in `engine/`."""
+"""What goes into the run key of the built-in model.
+
+`model_version` stands for the code in `engine/` (see `pin`), and for the versions of NumPy and
+Numba. `identity` stands for the settings, with three changes:
+
+- It leaves out `simulation.steps`, so that a longer run extends a shorter one.
+- It replaces the paths of data files with their names and hashes. Moving `data/flows.csv` to
+  another folder keeps the key, and editing one of its cells changes the key.
+- It adds the code that `engine/` does not cover: the plug-ins that the settings choose, and the
+  number of corrections to the traffic's reader. Both are absent where they do not apply, so that
+  other runs keep their keys.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The network as a Mesa model, for use with Mesa's tools. The engine does not need it."""
+"""The network as a Mesa model, for use with Mesa's tools. quorumlab's own runs do not use it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ BEHAVIOUR = ("step", "advance", "observe", "detect", "learn", "propose", "vote",
 
 
 class StepMetrics(mesa.DataCollector):  # type: ignore[misc]  # mesa has no types
-    """Collects the engine's metrics of each step."""
+    """Collects the network's metrics of each step."""
 
     def __init__(self) -> None:
         names = (*METRIC_COUNTS, *METRIC_VALUES)
@@ -120,13 +120,13 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def reputation(self) -> float:
-        """Mean of its Beta distribution, in (0, 1)."""
+        """The mean of the node's Beta distribution, in (0, 1)."""
         agreed, differed = self.model.state.reputation[self.node]
         return float(agreed / (agreed + differed))
 
     @property
     def threshold(self) -> float:
-        """Score above which it raises an alarm."""
+        """The score above which the node raises an alarm."""
         return float(self.model.partitions.collect()[0].threshold[self.node])
 
     @property
@@ -143,7 +143,7 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def neighbours(self) -> tuple[int, ...]:
-        """Nodes that it can send to."""
+        """The nodes that this node can send to."""
         graph = self.model.topologies[0].neighbours(self.model.state.position)
         if not graph.indptr.size:
             return tuple(n for n in range(self.model.config.simulation.nodes) if n != self.node)
@@ -151,7 +151,7 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def alarms(self) -> int:
-        """Flows that it flagged in the last step."""
+        """The number of flows that the node flagged in the last step."""
         detections = self.model.detections
         return 0 if detections is None else int(detections.alarms[self.node])
 

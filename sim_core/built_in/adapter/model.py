@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.model_interface.capabilities import LedgerReader
 
 MAX_FLOWS_PER_SECOND = 200_000_000
-"""More than one processor can draw and score, by a wide margin."""
+"""No processor can draw and score nearly as many flows in a second."""
 CODE_IN_IDENTITY = {"reader": "the way its data files are read", PLUGINS: "a plug-in"}
 """Parts of a run's identity that are not the user's settings."""
 UNUSED_BY_KERNELS = ("scipy.linalg.cython_blas", "scipy.linalg.cython_lapack")
@@ -247,7 +247,8 @@ class Networks:
             options=options,
         )
         expected = Proposals.empty(**self._network.lengths)
-        for name, found in vars(self._network.state.proposals).items():  # compiled code trusts them
+        # Compiled code has no bounds checks, so it would read beyond an array of another shape.
+        for name, found in vars(self._network.state.proposals).items():
             shape = getattr(expected, name).shape[1:]
             if found.shape[1:] != shape:
                 raise CheckpointMismatch(

@@ -1,6 +1,25 @@
-"""The pin: which code of `engine/` is proved to give the results of which version.
+"""The pin: a record of the code of `engine/` that is proved to give the results of a version.
 
-`python -m tests.support.network.pin` runs the proof and writes `pin.yaml`. Any other code is a version of its own.
+The built-in model's version is in every run key. A plain code hash as the version would be safe,
+but every refactoring would make users simulate their stored runs again. A number kept by hand
+would keep those runs, but would reuse wrong results when someone forgets to raise it.
+
+So `pin.yaml` holds a `version`, and the code hash of each file that is proved to give its results.
+`identity.model_version` compares the installed files with that list. If all agree, it uses the
+pinned version. If any file differs, it uses a hash of the files, which is a version of its own. A
+forgotten pin thus costs time, but never gives a wrong result.
+
+After an edit, run `python -m tests.support.network.pin`. That is the *proof*: it compares results
+with the stored baseline and with a reference implementation, and then writes `pin.yaml`.
+
+- After you have renamed a variable in `phases.py`, run it without options. The file gets a new
+  hash, and `version` stays, so all stored runs keep their keys.
+- After you have corrected how users' tables are read, add `--changes table`. That raises
+  `readers["table"]`, which gives new keys only to runs with `traffic=table`.
+- After you have changed what the model does, add `--changes all`, which makes a new `version`.
+
+Comments, docstrings and the arguments of `raise` need no new pin, because `hashing.code_hash`
+ignores them.
 """
 
 from __future__ import annotations
@@ -16,20 +35,21 @@ from quorumlab.sim_core.schema import Frozen
 
 PIN_FILE = Path(__file__).with_name("pin.yaml")
 SHARED_RULES = "text/delimited.py"
-"""It lies outside `engine/`, but decides how traffic is read."""
+"""This file lies outside `engine/`, but is pinned too, because it decides how traffic is read."""
 
 
 class Pin(Frozen):
     """The content of `pin.yaml`."""
 
     version: str
-    """Stands for the code in run keys."""
+    """The text that stands for the code in run keys."""
     readers: dict[str, int]
-    """By `traffic.kind`: how often the way its files are read has changed since that version."""
+    """For each `traffic.kind`, how often the way its files are read has changed since that
+    version."""
     baseline: str
-    """Hash of the results that the proof compared with."""
+    """The hash of the results that the proof has compared with."""
     files: dict[str, str]
-    """The proved code, see `file_hashes`."""
+    """The code hash of each proved file, from `file_hashes`."""
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Notice a run that goes on long after its attacks, whose steps do not grow with it."""
+"""Warn if a run goes on long after its attacks. Campaigns do not grow with `simulation.steps`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ def quiet_end(config: NetworkConfig, steps: int) -> list[Doubt]:
     campaigns = getattr(config.traffic, "campaigns", ())  # recorded traffic has none
     ends = [each.start + each.duration for each in campaigns if each.start < steps]
     end, first = max(ends, default=steps), config.metrics.from_step
-    if first >= end or steps - end <= end - first:  # the first measures the aftermath on purpose
+    # A user whose `metrics.from_step` lies after the last attack measures the aftermath on purpose.
+    if first >= end or steps - end <= end - first:
         return []
     text = (
         f"most of the run has no attack: traffic.campaigns has none after step {end - 1:,}, "

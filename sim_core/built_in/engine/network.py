@@ -1,4 +1,9 @@
-"""What the phases of a step work on."""
+"""What the phases of a step work on: the parts and the state of a batch of networks.
+
+`Network` builds the traffic, the topology, the dissemination and the adversary from the settings.
+It starts at step 0, or resumes from a `State`. The phases take it as their argument, so they are
+plain functions in other modules. `simulated_network` calls them in order.
+"""
 
 from __future__ import annotations
 

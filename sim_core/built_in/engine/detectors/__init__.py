@@ -1,4 +1,10 @@
-"""Anomaly detectors over all nodes at once, and the registry of their kinds."""
+"""Anomaly detectors, and the registry of their kinds.
+
+A detector gives each flow a score, and learns from the flows that were not flagged. One object
+serves all nodes at once, with a row for each node in its arrays. `base` has the interface and the
+thresholds. Each other module implements published methods, and cites them, except for `window`,
+which several detectors share. For example, `detector=zscore` selects `moments.ZScore`.
+"""
 
 from __future__ import annotations
 

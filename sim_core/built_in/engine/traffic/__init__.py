@@ -1,4 +1,20 @@
-"""Traffic sources and their registry."""
+"""The sources of the flows that nodes see, and their registry.
+
+A source gives each node its warm-up flows and the flows of each step, with their true labels
+(`base`). `synthetic` generates flows from `profiles`. All other sources replay recorded rows.
+
+With `traffic=table traffic.path=flows.csv`, a file becomes flows in this order:
+
+1. `user_table` finds the files, and `reading` makes sure that a large one is parsed only once.
+2. `tables` parses it. `catalogue` recognises a known data set, or guesses the label column.
+3. `rows` makes labelled rows of the columns that `features` has chosen.
+4. `scaling` holds out benign rows for the warm-up, and standardises all rows by them.
+5. `split` decides which rows each node sees and in which order, and `replay` hands them out.
+
+`nsl_kdd`, `smtp` and `nab` replay the data sets that `datasets` lists. These readers are separate
+from `sim_core/tables/`, which reads results: a change in how traffic is read changes runs, so this
+code must be part of the model's version.
+"""
 
 from __future__ import annotations
 
