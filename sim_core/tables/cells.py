@@ -1,4 +1,19 @@
-"""Find the table among the rows of a file: its header and data, without titles and totals."""
+"""Find the table among the rows of a file: its header and data, without titles and totals.
+
+People write around their tables, and tools put their settings above them:
+
+    Results of March        a title: narrower than the table
+    plan    cost            the header: the fullest row above the first full row with numbers
+    a       1,5
+    b       2,5
+    Total   4,0             a remark: a total or a footnote in the last rows
+
+A row that has all the columns that the user has named is the header in any case. Rows that repeat
+the header, as in files that were appended to each other, are dropped.
+
+All cells stay text. Whether `1,500` is a decimal or a thousand shows only in the other cells, and a
+long seed would lose digits as a float. Rows keep their numbers, so that messages can name them.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +39,7 @@ from quorumlab.sim_core.text.delimited import is_filled
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SAMPLE = 500
-"""Rows that decide how a table is read."""
+"""The number of rows that are looked at to decide how a table is read."""
 MAX_ABSENT_CELLS = 100_000_000
 RULE = re.compile(r"[-+:=]{3,}")
 PREFIX = re.compile(r"(params?|metrics|tags|config|summary|values|user_attrs)[._/]")
@@ -39,11 +54,11 @@ class Cells:
     """A table as text."""
 
     frame: pd.DataFrame
-    """Its index has the numbers of the rows, from 1 below the header."""
+    """The cells. The index has the numbers of the rows, from 1 below the header."""
     notes: tuple[str, ...] = ()
-    """How it was read."""
+    """How the table was read, in words for the user."""
     usual_decimal: str | None = "."
-    """Decimal sign of such files, if no cell proves one."""
+    """The usual decimal sign of such files, which counts if no cell proves one."""
     settings: tuple[str, ...] = ()
     """Columns that the source declares as parameters."""
 
@@ -54,7 +69,11 @@ class Cells:
     """The numbers of such rows, once they are put back."""
 
     def with_every_row(self) -> Cells:
-        """Return the table with its remarks. Where rows are no runs, one may well be called `max`."""
+        """Return the table with the rows that were left out as remarks.
+
+        This is for tables whose rows are no runs. A scenario, for example, may well be called
+        `max`.
+        """
         width = len(self.names)
         rows = [[*row, *[""] * width][:width] for row in self.remarks.values()]
         more = pd.DataFrame(rows, index=list(self.remarks), columns=self.names, dtype=object)
@@ -189,7 +208,8 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
         notes.append("spreadsheet output, with the rows that its table output would have")
     start = _header_index(rows, keys)
     header = rows[start]
-    width = len(given[start]) if "" in header[1:] else len(header)  # it may end as it goes on
+    # A header with unnamed columns in its middle may also end with some, which were trimmed.
+    width = len(given[start]) if "" in header[1:] else len(header)
     if any(rows[:start]):
         notes.append(f"the header is in line {start + 1}")
     data = {
@@ -232,7 +252,7 @@ def refuse_sparse(n_rows: int, n_columns: int, n_given: int) -> None:
     """Check that filling up short rows does not make a huge table of a small file.
 
     Raises:
-        UserError: it does.
+        UserError: the table would lack too many cells.
     """
     if n_rows * n_columns - n_given > MAX_ABSENT_CELLS:
         raise UserError(

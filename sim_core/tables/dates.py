@@ -1,4 +1,10 @@
-"""Read the dates in a column of text, however they are spelt."""
+"""Read the dates in a column of text, however they are spelt.
+
+One cell often cannot tell whether its day or its month comes first, but its column can. So the
+whole column is read in each of the `ORDERS`, and an order is dropped if any cell is impossible in
+it. For example, `01/03/2020` is the first of March in a column that also has `13/03/2020`. If two
+orders remain and give different dates, the user must choose.
+"""
 
 from __future__ import annotations
 

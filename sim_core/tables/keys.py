@@ -72,7 +72,8 @@ def _of_points(frame: pd.DataFrame, layout: Layout, roles: Roles) -> tuple[pd.Da
         others = frame[is_unfinished]
         others = others.drop_duplicates([*roles.points, *roles.runs]) if roles.runs else others
         notes += [f"left out: {n_runs(n, s)}" for s, n in Counter(others[roles.state]).items()]
-        # A run may have failed before its settings were saved. But None is one, if finished runs have it.
+        # A run may have failed before its settings were saved. But if finished runs have an empty
+        # cell in a column too, that cell is the value None.
         with_none = [name for name in roles.points if is_unset[name][~is_unfinished].any()]
         is_unsaved = is_unset if layout.has_parents else is_unset.drop(columns=with_none)
         is_dropped = is_unfinished & is_unsaved.any(axis=1)

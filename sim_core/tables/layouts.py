@@ -1,4 +1,13 @@
-"""What the names of columns say about a table. Patterns match whole names in `folded` form."""
+"""What the names of columns say about a table.
+
+The patterns list what people and tools call seeds, runs, steps and so on. They match whole names in
+`folded` form, so `SEEDS` matches `params.Random Seed`, but not `seeds_planted`.
+
+A `Layout` describes the export of one tool: how to recognise it, and where its settings are. For
+example, a table with `[run number]` and `[step]` is NetLogo's, and its settings are the columns
+between those two. To support another tool, add an entry to `LAYOUTS`. The first entry that fits is
+taken, so a special case must stand before the general one.
+"""
 
 from __future__ import annotations
 
@@ -17,19 +26,20 @@ RUNS = (
     r"(run|trial|rep|repeat|repetition|replica(te|tion)?|realisation|realization|sim|simulation)"
     r"_?(id|idx|index|no\.?|nr|num|number|#)?|ensemble|file_number"
 )
-"""They tell runs apart, but equal numbers do not imply shared random numbers."""
+"""These columns tell runs apart, but equal numbers do not imply shared random numbers."""
 STEPS = r"\[step\]|(_|global_|time_?)?step|epoch|tick|generation|training_iteration"
 COUNTERS = (
     r"(.*/)?(iter(ation)?s?|episodes?|round|cycle|t|(sim_?)?time|hour|day|week|month|year|period"
     r"|(total_)?(time_?)?steps|ticks)"
 )
-"""They may count steps, but also replicates, or be a result."""
+"""These columns may count steps, but they may also count replicates, or be a result."""
 BEINGS = (
     "customer|patient|person|individual|household|passenger|client|user|agent|turtle|entity|animal"
     "|vehicle|car|van|truck|trip|flow|packet|node|host|module|order|item|particle"
 )
 MEMBERS = rf"(.*_)?({BEINGS})_?(id|no|nr|number|name|src|dst|index)|who|module|unique_id"
-"""What a run has many of. Their rows are not independent."""
+"""These columns name things of which a run has many. The rows of such things are not
+independent."""
 STATISTICS = (
     r"min(imum)?|max(imum)?|mean|median|avg|sd|std|count|sem?|(p|q|percentile_?)[\d.]+|[\d.]+%|ci.*"
 )
@@ -53,7 +63,7 @@ METRICS = (
 )
 """Names that are not those of methods, so a table that has them has no column per method."""
 TIMINGS = r"(.*[_/])?(seconds|secs?|ms|runtime|elapsed|duration|(wall|cpu|run|comp\w*)_?time)(_.*)?"
-"""What differs even between copies of one run."""
+"""These columns differ even between copies of one run."""
 STATES = r"state|status"
 FINISHED = ("finished", "complete", "completed")
 UNFINISHED = ("running", "scheduled", "waiting", "pending", "planned")
@@ -82,7 +92,7 @@ class Layout:
     has_optional_settings: bool = False
     """Whether a run may lack a setting that others have."""
     has_parents: bool = False
-    """Whether a row without any setting is no run of the study, but such as the parent of a sweep."""
+    """Whether a row without any setting only groups other runs, as the parent of a sweep does."""
     refusal: str = ""
     """Why the layout cannot be compared, and what to save instead."""
 

@@ -1,4 +1,19 @@
-"""Find the columns that name the points of a table, where neither the user nor the tool says so."""
+"""Find the columns that name the points of a table, where neither the user nor the tool says so.
+
+`points_of` takes the first of these kinds of columns that the table has:
+
+1. texts that repeat, such as `fifo` and `priority`;
+2. numbers that take a few values as a loop would, if the runs are numbered or the column has a name
+   such as `scenario`;
+3. any other texts, if no column numbers the runs;
+4. repeating texts under a name that usually identifies something else, such as `dataset`;
+5. truth values, if no column numbers the runs.
+
+It then drops the columns that follow from another one, such as a long name beside a short one. The
+guess stands if one column remains, or a grid of numbers. Two columns of texts are not evident:
+beside `policy`, a column `city` may be a second setting, or a condition that pairs the runs. The
+error then has a command for each reading.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +70,8 @@ def points_of(
     ]
     found = enough if len(enough) == 1 else found
     is_grid = set(found) <= set(numbers) and not named(layouts.COUNTERS, found)
-    # What the names of files say competes with each other, and with what varies inside the files.
+    # The guess is not evident if the files' names have several parts that vary, or if the names
+    # suggest one column and the rows inside the files another.
     parts = named(f"{PART}.*|{folded(NAME)}", labels) if cells.n_files > 1 else []
     is_inside = any(shape.varies(name, [FILE]) for name in found) if parts else False
     if found and (len(found) == 1 or is_grid) and len(parts) < 2 and not is_inside:

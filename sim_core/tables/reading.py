@@ -1,6 +1,25 @@
 """Decide what one run of a table is. Every verdict rests on this, so doubt ends in a question.
 
-Rows that belong together, such as steps or customers, must never count as independent runs.
+A statistical test needs independent runs. Rows that belong together, such as the steps or the
+customers of one run, must never count as runs: the test would then find differences that are only
+chance. The points and the columns that number runs are known here (`roles`). There are two cases.
+
+*A run has several rows*, because rows share their point and run number, or the user has passed
+`--step`. `with_several_rows` looks for what tells these rows apart. A column that counts steps
+makes them a series. A column such as `customer_id` makes them members, which are averaged. A column
+that takes the same few values in every run may be a forgotten setting, so the user is asked.
+
+*Each row seems to be a run.* If a column numbers the runs, that is believed. Otherwise
+`with_one_row` looks for signs against it (`_why_not_independent`): a column that names members or
+counts steps, columns of spreads, groups of rows that are more alike than others, or values that are
+each close to the one before.
+
+For example, a table has only the columns `policy` and `wait`. If the waits scatter freely, each row
+is a run. If each wait is close to the one above it, the rows are probably the queue of one run, and
+the command stops. Its message has the command with `--run row`, with which the user can insist.
+
+In both cases, `expect_no_other_setting` finally checks that the runs of a point do not differ in
+something that looks like a setting.
 """
 
 from __future__ import annotations
@@ -183,7 +202,8 @@ class _Table:
         counters = [n for n in inner if shape.is_key([*points, n]) and self._is_counter(n)]
         groups = [n for n in inner if not shape.is_key([*points, n]) and self._is_group(n)]
         is_crossed = shape.n_groups(points) > 1
-        # Every column follows from one that never repeats, and such a one pairs no runs.
+        # A counter that never repeats in the whole table pairs no runs. Every other column would
+        # also seem to follow from it, and be taken for a copy.
         shared = [name for name in counters if is_crossed and not shape.is_key([name])]
         copies = [n for n in inner for c in shared if not shape.varies(n, [c])]
         doubt = self._why_not_independent(inner, [*counters, *copies], groups)

@@ -1,4 +1,17 @@
-"""Decide which columns of a table are points, seeds, identifiers and metrics."""
+"""Decide which columns of a table are points, seeds, identifiers and metrics.
+
+A column that the user has named keeps that role. `roles_of` sorts the other columns in this order:
+
+1. Names such as `id`, `date` or `seed`, and the bookkeeping of a known tool, are no metrics.
+2. Seeds, and blocks such as `dataset` or `fold`, pair the runs of different points. A column such
+   as `run` only tells runs apart, because equal numbers do not imply equal random numbers.
+3. The points are named by the tool's column for them, or by the settings that the tool has marked
+   and that vary. Without either, `points.points_of` guesses.
+4. The numeric columns that remain are metrics.
+
+For example, in MLflow's export with `run_id`, `params.lr`, `params.seed` and `metrics.loss`, the
+points differ in `params.lr`, `params.seed` pairs their runs, and `metrics.loss` is compared.
+"""
 
 from __future__ import annotations
 

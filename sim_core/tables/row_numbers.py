@@ -28,7 +28,8 @@ from quorumlab.sim_core.tables.structure import Structure
 KNOWN = "|".join(
     [layouts.IDENTIFIERS, layouts.STEPS, layouts.COUNTERS, layouts.POINTS, layouts.BEINGS]
 )
-"""Columns with a part of their own, which they keep if they happen to count the rows."""
+"""Columns with these names have a role of their own, which they keep even if they happen to count
+the rows."""
 
 
 def without_row_numbers(cells: Cells, request: Request) -> Cells:

@@ -1,4 +1,7 @@
-"""Make the runs of a table, and point out its likely mistakes."""
+"""Make the runs of a table, and point out its likely mistakes.
+
+`results_of_table` calls the other modules in the order that the package's docstring lists.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +54,7 @@ NOT_SIMULATED = RunRecord(
     steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
     metrics={}, wall_seconds=0.0, claimed_at=0.0, config={},
 )  # fmt: skip
-"""What a row of a table leaves open."""
+"""The fields of a run about which a table says nothing."""
 
 
 @dataclass(frozen=True)
@@ -213,7 +216,7 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
         clocks = named(f"{layouts.COUNTERS}|.*_steps", names)
         names = [name for name in names if name not in clocks or shape.varies(name, [reading.step])]
     names = [name for name in names if not _is_copy(cells, name, names, roles.declared)]
-    if "ledger_head" in cells.names:  # its settings are marked
+    if "ledger_head" in cells.names:  # quorumlab's own table marks its settings
         return names, roles.presumed
     is_paired = roles.seeds and shape.varies(roles.points[0], roles.seeds) if points else False
     fixed = [

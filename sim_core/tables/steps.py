@@ -1,4 +1,10 @@
-"""Reduce the rows of each run to one value per metric: its last step, a mean, or an expression."""
+"""Reduce the rows of each run to one value per metric: its last step, a mean, or an expression.
+
+`reading` has decided what the rows of a run are. If they are steps, a column stands for its value in
+the run's last step, and an expression such as `max(queue)` is evaluated over all steps. If they are
+members, a column stands for their mean. If they are both, the members of each step are averaged
+first.
+"""
 
 from __future__ import annotations
 
@@ -26,10 +32,10 @@ class Reduced(NamedTuple):
 
     rows: pd.DataFrame
     values: dict[str, list[float]]
-    """By metric; NaN is undefined."""
+    """For each metric, the value of each run. NaN means that the value is undefined."""
     courses: dict[str, list[Course | None]]
     notes: list[str]
-    """The first says what a run is."""
+    """Notes for the user. The first note says what a run is."""
     warnings: Sequence[str] = ()
     on_last_step: str = ""
     """The note that a column stands for its last value, if any does."""

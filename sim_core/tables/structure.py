@@ -1,4 +1,24 @@
-"""What the values of a column show about its part in a table, whatever its name."""
+"""What the values of a column show about its part in a table, whatever its name.
+
+Most tables were written by nested loops over settings, seeds and steps. The variables of loops leave
+patterns that measured results do not have:
+
+    load  seed  step  wait
+    0.5   1     0     2.31      `load` comes in blocks, and `step` in turn: both are *laid out*.
+    0.5   1     1     2.87      `step` has the same values in every run: it *recurs*.
+    0.5   2     0     1.95      It also starts alike in every run and rises evenly: it *counts*.
+    0.5   2     1     2.40      `wait` does none of this, so it is a result.
+    0.9   1     0     7.12
+    ...
+
+`Structure` has a method for each such question, and the other modules draw the conclusions. A
+*group* is the set of rows that agree in some columns, and columns are a *key* if each of their
+groups is one row. Many questions accept a pattern that only most groups follow (`MOST`), because
+runs fail or end early.
+
+`follows_itself` and `has_clusters` are statistical tests for rows that are not independent. Their
+levels are strict, because a false alarm stops the command on a table that is fine.
+"""
 
 from __future__ import annotations
 
@@ -80,6 +100,8 @@ class Structure:
         """
         if self.n_groups(groups) < 2 or not self.varies(name, groups):
             return False
+        # Each value gets a large random number. Groups then have the same sum of these if they
+        # have the same values as often each, in any order, and almost never otherwise.
         marks = np.random.default_rng(0).integers(2**40, size=self.n_groups([name]))
         sums = np.zeros(self.n_groups(groups), dtype=np.int64)
         np.add.at(sums, self.codes(groups), marks[self.codes([name])])
@@ -159,6 +181,8 @@ class Structure:
         changes = own.diff().dropna()
         if len(changes) < MIN_FOR_ORDER or (changes >= 0).all() or (changes <= 0).all():
             return False
+        # The correlation of each rank with the one before. For independent rows, it is about
+        # normal, with a standard deviation of one over the root of their number.
         ranks = own.rank() - (own.transform("size") + 1) / 2
         before = ranks.groupby(self.codes(groups)[values.index]).shift()
         correlation = (ranks * before).sum() / (ranks**2).sum()
@@ -181,5 +205,6 @@ class Structure:
         noise = ((table["x"] - cells.transform("mean")) ** 2).sum()
         if min(between, within) < 1 or not noise:
             return False
+        # An F test of the variance between the groups against the variance within them.
         ratio = (rest**2 * means["size"]).sum() / between / (noise / within)
         return bool(fdtrc(between, within, ratio) < 100 * EVIDENT)

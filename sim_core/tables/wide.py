@@ -1,4 +1,15 @@
-"""Turn a table with a column per method or per replicate into one with a row per run."""
+"""Turn a table with a column per method or per replicate into one with a row per run.
+
+Names such as `split0_score` and `split1_score` show a column per replicate. A column per method is
+harder to see, because these two tables have the same shape:
+
+    dataset  svm   forest          dataset  accuracy  seconds
+    iris     0.95  0.94            iris     0.95      12.1
+
+`_methods` takes numeric columns for methods only if none has the usual name of a metric, none looks
+like a setting, and their values are of similar size. It also wants one further sign, such as similar
+names or a column of data sets. Without that sign, it asks the user.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +45,9 @@ def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Re
     Raises:
         UserError: the request does not fit a column per method.
     """
-    if request.points == (METHOD,) and not cells.find(METHOD):  # 0.3.0 advised this
+    if request.points == (METHOD,) and not cells.find(
+        METHOD
+    ):  # a command that 0.3.0 printed as advice
         request = replace(request, points=())
     if request.columns:
         return _of_methods(cells, cells.columns(request.columns), request)
