@@ -1,4 +1,15 @@
-"""Warnings that are plain text, as earlier releases have stored them and their plug-ins give them."""
+"""Merge warnings that are plain text, as earlier releases have stored them and their plug-ins give them.
+
+A `Doubt` says what its cause and its subjects are, but a sentence does not. So this module guesses
+that two sentences have one cause in either of two cases:
+
+- They begin with the same heading before a colon, as "Not kept for now: a" and "Not kept for now:
+  b" do. Their lists of names are then joined.
+- They differ only in a few short names, as "a was read twice in one step" and "b was read twice in
+  one step" do. The first sentence is then followed by "Likewise for b."
+
+The constants below keep short sentences from being merged by chance.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +25,14 @@ CODES = {
     "The name of a series stands for its last value": "last-value",
     "are read again after each step, but the model collected other values": "collected-otherwise",
 }
-"""The words of releases for the causes that today's code asks about."""
+"""The words by which releases described a cause, and the code by which quorumlab asks for that
+cause today."""
 MIN_HEADING = 3
-"""Words before a colon that name a cause, unlike "Warning:"."""
+"""A heading needs so many words before its colon to name a cause. "Warning:" names none."""
 MIN_SHARED = 6
-"""Words that warnings without such a heading must share."""
+"""Warnings without such a heading must share so many words."""
 MAX_NAME = 3
-"""Words of a name."""
+"""A name has at most so many words."""
 HEADED = re.compile(r"([^:]+): (.+?)(?:(\.(?: .*)?))?", re.DOTALL)
 COMMA = re.compile(r", (?![^()]*\))")
 MORE = re.compile(r" and (?:others|[\d,]+ more)$")

@@ -1,4 +1,8 @@
-"""How people and spreadsheets save tables: rules for the readers of traffic and of results."""
+"""How people and spreadsheets save tables: rules for the readers of traffic and of results.
+
+This code decides how the built-in model reads traffic, so it is pinned like the network's engine
+(`built_in/adapter/pin.py`).
+"""
 
 from __future__ import annotations
 

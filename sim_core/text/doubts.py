@@ -1,4 +1,11 @@
-"""Warnings as values. Code reads their fields, and only people read their sentences."""
+"""Warnings as values. Code reads their fields, and only people read their sentences.
+
+A thousand runs may give the same warning about different metrics. As sentences, these could only be
+merged by guessing which words are names. A `Doubt` keeps its cause, its wording and its subjects
+apart, so `merged` can make one warning of them: "a is late. Likewise for b, c."
+
+Earlier releases stored warnings as sentences. `compat/plain_warnings.py` does the guessing for those.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +28,13 @@ class Doubt:
     code: str
     """Names the cause. It is stored, so it never changes."""
     message: str
-    """What is wrong. `{subjects}` stands for their list. `{subject}` stands for the first, and the
-    others then follow in a sentence of their own."""
+    """What is wrong. `{subjects}` stands for the list of the subjects. `{subject}` stands for the
+    first subject, and the other subjects then follow in a sentence of their own."""
     subjects: tuple[str, ...] = ()
-    """The metrics, parameters, files or experiments that it is about."""
+    """The metrics, parameters, files or experiments that the warning is about."""
     advice: str = ""
     has_more: bool = False
-    """Whether it has further subjects, which were too many to keep."""
+    """Whether there are further subjects, which were too many to keep."""
 
     def __str__(self) -> str:
         text = self.message
@@ -44,7 +51,7 @@ class Doubt:
         return f"{listed(names[:MAX_NAMES])} and others" if self.has_more else listed(names)
 
     def to_json(self) -> dict[str, Any]:
-        """Return its fields."""
+        """Return the fields as JSON values."""
         fields = vars(self) | {"subjects": list(self.subjects)}
         if not self.has_more:
             del fields["has_more"]
