@@ -94,7 +94,8 @@ def bands_of(
 
 def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:
     gaps = np.array(pairs)
-    if not (is_whole := ~np.isnan(gaps).any(axis=0)).any():
+    is_whole = ~np.isnan(gaps).any(axis=0)
+    if not is_whole.any():
         return None
     mean, half = np.full((2, gaps.shape[1]), np.nan)
     mean[is_whole], half[is_whole] = simultaneous_band(gaps[:, is_whole], alpha)

@@ -169,11 +169,13 @@ def short_curves(
         is_long = len(is_recorded) > most
         for index, curve in zip(own, finish([*own.values()]), strict=True):
             found[name, index] = SpanSums(curve, is_recorded, most, largest) if is_long else curve
-    if long := {key: sums for key, sums in found.items() if isinstance(sums, SpanSums)}:
+    long = {key: sums for key, sums in found.items() if isinstance(sums, SpanSums)}
+    if long:
         meanings = meanings_of(record for group in groups for record in group)
         for part in _parts(steps_of, groups, {name for name, _ in long}.intersection):
             for name in part.columns:
-                if sums := long.get((name, part.group)):
+                sums = long.get((name, part.group))
+                if sums:
                     sums.add(_values(part, name, meanings), part.lengths, part.ends)
     return {key: each if isinstance(each, Curve) else each.curve() for key, each in found.items()}
 

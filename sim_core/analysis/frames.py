@@ -146,7 +146,8 @@ def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.
     """Yield the `steps_frame` of a few runs at a time; an empty one only if no run has steps."""
     is_empty = True
     for part in _parts(records):
-        if len(steps := steps_frame(ledger, part)):
+        steps = steps_frame(ledger, part)
+        if len(steps):
             is_empty = False
             yield steps
     if is_empty:
@@ -169,7 +170,8 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     from quorumlab.sim_core.ledger.series import read_series
 
     horizons = {number: record.steps for number, record in records.items()}
-    if (own := OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))) is not None:
+    own = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
+    if own is not None:
         return own[own["step"] < own["run"].map(horizons)]
     numbers, lengths = list[int](), list[int]()
     found: dict[str, array[float]] = {}

@@ -141,7 +141,7 @@ def with_margin(mean: float, margin: float | None) -> str:
 def to_precision(value: float, margin: float) -> str:
     """Return a number with no more digits than a margin has in its first two."""
     if margin < SMALLEST_PLAIN or max(margin, abs(value)) >= LARGEST_PLAIN:
-        return f"{value:.{2 if value == margin else 4}g}"
+        return f"{value:.2g}" if value == margin else f"{value:.4g}"
     digits = 1 - math.floor(math.log10(margin))
     return f"{round(value, digits) + 0.0:,.{max(digits, 0)}f}"
 
@@ -220,7 +220,8 @@ def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
     has_ranges = any(
         found.range_low is not None for point in points[:1] for found in point.values()
     )
-    return "Mean ± 95 % confidence interval" + " (95 % range over the draws)" * has_ranges
+    title = "Mean ± 95 % confidence interval"
+    return f"{title} (95 % range over the draws)" if has_ranges else title
 
 
 def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:

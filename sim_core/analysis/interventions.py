@@ -63,7 +63,8 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
         return
     finished = [run for run in runs if run.state == State.FINISHED]
     planned = [(run, step) for run in finished if (step := change_step(run)) is not None]
-    if missed := [(run, step) for run, step in planned if run.details.get(LENGTH, 0) <= step]:
+    missed = [(run, step) for run, step in planned if run.details.get(LENGTH, 0) <= step]
+    if missed:
         advice = "They count with their results all the same."
         if all(run.horizon <= step for run, step in missed):
             advice = "Raise simulation.steps, or write intervention.step=null for never."

@@ -31,7 +31,8 @@ def resources_behind(records: Sequence[RunRecord], metric: str) -> set[str]:
 
 
 def _subject(metric: str) -> str:
-    return threshold.metric if (threshold := parse_threshold(metric)) else metric
+    threshold = parse_threshold(metric)
+    return metric if threshold is None else threshold.metric
 
 
 def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
@@ -77,7 +78,8 @@ def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRe
     These runs get a seed that no other point has, since they form no pairs. Their values keep the
     spread of the measurements, and are centred on the mean of all runs, which the tables show.
     """
-    if not (shared := shared_measurements(records, metric)):
+    shared = shared_measurements(records, metric)
+    if not shared:
         return records
     kept = [r for r in records if r.label not in shared or not _has_value(r, metric)]
     seeds = {label: -number for number, label in enumerate(shared, 1)}

@@ -86,7 +86,8 @@ def with_outcomes(
     proposals = {metric: chooser.proposal(metric) for metric in metrics}
     names = [each.name for own in proposals.values() for each in (*own.first, *own.further)]
     values = [run.metrics for run in runs]
-    if wanted := [name for name in names if name not in known]:
+    wanted = [name for name in names if name not in known]
+    if wanted:
         columns, pairs = MetricColumns(), zip(values, evaluate(wanted), strict=True)
         values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
     table = _Table(finished, list(compress(values, (r.state == State.FINISHED for r in runs))))
@@ -135,7 +136,8 @@ class _Table:
     def values(self, name: str) -> Values:
         """Return a value for each run, with NaN for a missing one."""
         if name not in self._values:
-            if event := self._events.get(name):
+            event = self._events.get(name)
+            if event:
                 found = [event.evaluate(own.get(event.metric)) for own in self.metrics]
             else:
                 found = [own.get(name) for own in self.metrics]
@@ -191,7 +193,8 @@ class _Chooser:
         if self._variable_of(metric) and metric.endswith(EXTREMES):
             return Proposal([Outcome(metric, metric, is_minor=True)], [])
         found = self.series.proposal(metric)
-        if variable := self._variable_of(metric):
+        variable = self._variable_of(metric)
+        if variable:
             words = f"the standard deviation of {variable} among agents"
             detail = "SD among agents"
             spread = Outcome(f"{variable}.std", variable, Statistic.SPREAD, words, detail)
@@ -254,7 +257,10 @@ class _Chooser:
         return _are_equal(values, np.array(firsts))
 
     def _is_useful(self, outcome: Outcome, table: _Table) -> bool:
-        if outcome.name not in table.names or np.isnan(values := table.values(outcome.name)).all():
+        if outcome.name not in table.names:
+            return False
+        values = table.values(outcome.name)
+        if np.isnan(values).all():
             return False
         if outcome.is_time:  # a run without an outbreak peaks at once, which would look fast
             start = min(course.first_step for course in self.series.courses[outcome.metric])
@@ -288,7 +294,8 @@ class _Chooser:
 
     def notes(self, outcomes: Sequence[Outcome]) -> Iterator[str]:
         """Yield what a reader must know to understand the outcomes."""
-        if start := self.series.start:
+        start = self.series.start
+        if start:
             yield f"The answer is about the steps from {start:,} on, after the warm-up."
         late = (o for o in outcomes if o.statistic == Statistic.MEAN and o.name.endswith("])"))
         if any(self.series.have_unequal_lengths(each.metric) for each in late):

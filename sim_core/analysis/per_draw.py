@@ -32,7 +32,8 @@ def per_draw(records: Sequence[RunRecord]) -> Sequence[RunRecord]:
 
 
 def _merged(runs: Sequence[RunRecord], number: int, columns: MetricColumns) -> RunRecord:
-    if unfinished := [run for run in runs if run.state != State.FINISHED]:
+    unfinished = [run for run in runs if run.state != State.FINISHED]
+    if unfinished:
         return replace(unfinished[0], replicate=number)
     means: dict[str, float | None] = {}
     for name in runs[0].metrics:

@@ -145,7 +145,8 @@ def with_metrics(
     """Return the runs, each with the further metrics that a function gives for it."""
     columns, found = MetricColumns(), []
     for record in records:
-        if added := more(record):
+        added = more(record)
+        if added:
             found.append(replace(record, metrics=columns.add({**record.metrics, **added})))
         else:
             found.append(record)

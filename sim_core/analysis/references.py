@@ -18,7 +18,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from pydantic import BaseModel
 
 from quorumlab.sim_core.analysis.comparison.cautions import MEASURED_ONCE
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, needed, round_up
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, needed, round_up
 from quorumlab.sim_core.analysis.regression import Regression, is_worse, loss_of
 from quorumlab.sim_core.metrics.meanings import Direction
 

@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison
 from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question
 from quorumlab.sim_core.analysis.comparison.report import compare_pairs
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Direction, directed

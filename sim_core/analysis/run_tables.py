@@ -62,7 +62,8 @@ class RunTables:
         """Runs that gave an empty list in its place."""
         files = RunFiles(workspace)
         for run in (record for record in records if record.state == State.FINISHED):
-            if name in (own := descriptions(run.details)):
+            own = descriptions(run.details)
+            if name in own:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in own else name
                 folder = files.of(run.run_id, run.horizon, run.attempt)
@@ -130,7 +131,7 @@ class RunTables:
         """A row for each part, with the columns that tell its run from the others."""
         runs = [part.run for part in self.parts]
         keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
-        further = [*keys, *["draw"] * bool(runs[0].drawn)]
+        further = [*keys, "draw"] if runs[0].drawn else list(keys)
         free = (key for key in further if key not in self.schema.names)
         return runs_frame(runs)[["run_id", "label", *free, "replicate", "model_seed"]]
 
@@ -154,7 +155,9 @@ class RunTables:
             own = [name for name in (*keys, *columns) if name in own]
         places = [n for n, p in enumerate(self.parts) if points is None or p.run.label in points]
         tables = [self.read(self.parts[n], ["replicate", *own], steps) for n in places or [0]]
-        rows = np.repeat(places or [0], [len(table) * bool(places) for table in tables])
+        # If no run is chosen, the first run has been read only for the types of its columns.
+        sizes = [len(table) for table in tables] if places else [0]
+        rows = np.repeat(places or [0], sizes)
         whole = pa.concat_tables(tables).slice(0, len(rows)).drop_columns("replicate")
         found: pd.DataFrame = whole.to_pandas()
         for each in whole.schema:

@@ -34,7 +34,8 @@ def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[
     added = dict.fromkeys(each for record in records for each in record.caveats.of_analysis)
     own = [each for each in _of_model(records) if each.code != LAST_VALUE]
     found = [*(each for each in own if each not in added), *added]
-    if doubts := _open_doubts(records):
+    doubts = _open_doubts(records)
+    if doubts:
         *others, last = map(str, merged(as_doubts(doubts.values())))
         found.append(Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*doubts,)))
     if _vary_without_a_seed(records):
@@ -54,7 +55,8 @@ def _of_model(records: Sequence[RunRecord]) -> list[Doubt]:
 
 def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:
     """Yield the warnings that the methods of a paper must state too."""
-    if cut_off := _cut_off(records):
+    cut_off = _cut_off(records)
+    if cut_off:
         n_runs = sum(bool(record.metrics) for record in records)
         yield Doubt(
             "cut-off",

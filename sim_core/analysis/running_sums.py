@@ -71,7 +71,8 @@ class RunningSums:
         self._finals.append(np.stack([final, first, ends], 1)[~np.isnan(final) & (first < ends)])
 
     def _grow(self, n_steps: int) -> None:
-        if (more := n_steps - self._sums.shape[1]) > 0:
+        more = n_steps - self._sums.shape[1]
+        if more > 0:
             self._sums = np.hstack([self._sums, np.zeros((4, more))])
             self._flags = np.hstack([self._flags, np.zeros((2, more), dtype=bool)])
 

@@ -103,7 +103,8 @@ def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray
         gaps, lead = values[ahead] - values[point], means[ahead] - means[point]
         variance = gaps[:, :n_first].var(axis=1, ddof=1)
         # The first round may have missed an event. Later rounds then tell its variance.
-        if (is_unknown := is_binary | (variance <= ROUNDING**2)).any():
+        is_unknown = is_binary | (variance <= ROUNDING**2)
+        if is_unknown.any():
             variance = np.where(
                 is_unknown, np.maximum(variance, gaps.var(axis=1, ddof=1)), variance
             )

@@ -108,7 +108,8 @@ def with_expressions(
     wanted = [name for name in wanted if name not in reported]
     if not wanted:
         return list(records)
-    if thresholds := {text: each for text in wanted if (each := parse_threshold(text))}:
+    thresholds = {text: each for text in wanted if (each := parse_threshold(text))}
+    if thresholds:
         others = [thresholds[text].metric if text in thresholds else text for text in wanted]
         return _with_thresholds(with_expressions(ledger, records, others), thresholds)
     ended = [record for record in records if record.metrics]
@@ -223,17 +224,18 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
         for name, key in names.items():
             values = series.get(key, np.empty(0))
             after_change = np.where(np.arange(len(values)) < start, np.nan, values)
-            if course := course_of(after_change):
+            course = course_of(after_change)
+            if course:
                 own[name] = course
                 with_steps.update([name] if course.last_step > course.first_step else [])
                 others.update([] if _ends_with(record, name, values) else [name])
     kept = with_steps - others
-    return [
-        replace(record, courses={name: own[name] for name in own.keys() & kept})
-        if (own := courses.get(record.number, {}))
-        else record
-        for record in records
-    ]
+    runs = list(records)
+    for place, run in enumerate(runs):
+        own = courses.get(run.number, {})
+        if own:
+            runs[place] = replace(run, courses={name: own[name] for name in own.keys() & kept})
+    return runs
 
 
 def _sample(runs: Sequence[RunRecord], n: int) -> list[RunRecord]:
@@ -260,7 +262,9 @@ def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str |
     """Return the expression in a name, if it is about no series and the runs have tables."""
     if "(" not in name or not any(descriptions(record.details) for record in records):
         return None
-    name = threshold.metric if (threshold := parse_threshold(name)) else name
+    threshold = parse_threshold(name)
+    if threshold is not None:
+        name = threshold.metric
     stored = stored_series(ledger, records)
     found = parse_expression(name, stored)
     return name if name not in stored and (found is None or found.series not in stored) else None
@@ -268,7 +272,8 @@ def _of_tables(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str |
 
 def over_the_agents(ledger: Ledger, records: Sequence[RunRecord], name: str) -> str | None:
     """Return `cash.max` for `max(cash)`, if that is of agents and could be meant over the steps."""
-    if (expression := _of_tables(ledger, records, name)) is None:
+    expression = _of_tables(ledger, records, name)
+    if expression is None:
         return None
     from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
@@ -286,16 +291,19 @@ def expect_named(
     names = directed(names)
     known = metric_names(records) if names else []
     for name in names:
-        if of_tables := _of_tables(ledger, records, name):
+        of_tables = _of_tables(ledger, records, name)
+        if of_tables:
             from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
             TableMetrics(ledger.workspace, records).expect_steps(of_tables)
         if not known or name in known:
             continue
-        if (threshold := parse_threshold(name)) is not None:
+        threshold = parse_threshold(name)
+        if threshold is not None:
             expect_named(ledger, records, [threshold.metric], key)
         stored = stored_series(ledger, records)
-        if (expression := parse_expression(name, stored)) is not None:
+        expression = parse_expression(name, stored)
+        if expression is not None:
             expect_known("series", [expression.series], list(stored), key)
         try:
             expect_known("metric", [name], known, key)

@@ -53,7 +53,8 @@ class Change:
         is_faster = self.verdict == Verdict.FASTER
         ratio, low, high = (1 / x if is_faster else x for x in (self.ratio, self.low, self.high))
         digits = 2 if ratio < 2 else 1 if ratio < 20 else 0
-        text = f"{ratio:,.{digits}f} times as {'fast' if is_faster else 'long'}"
+        adjective = "fast" if is_faster else "long"
+        text = f"{ratio:,.{digits}f} times as {adjective}"
         if math.isinf(self.high):
             return text
         return f"{text} ({min(low, high):,.{digits}f} to {max(low, high):,.{digits}f})"

@@ -86,7 +86,8 @@ def read_steps(path: Path) -> Iterator[pd.DataFrame]:
         waiting: list[pa.RecordBatch] = []
         for batch in file.iter_batches(n_rows, columns=names, use_threads=False):
             is_last = pc.and_(*(pc.equal(batch[c], batch[c][-1]) for c in ("run_id", "label")))
-            if start := pc.index(is_last, True).as_py():
+            start = pc.index(is_last, True).as_py()
+            if start:
                 yield _frame([*waiting, batch.slice(0, start)])
                 waiting = []
             waiting.append(batch.slice(start))

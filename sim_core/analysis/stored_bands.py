@@ -9,8 +9,8 @@ from itertools import groupby
 import numpy as np
 
 from quorumlab.sim_core.analysis.bands import Bands, bands_of
+from quorumlab.sim_core.analysis.comparison.comparison import by_p_value
 from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
@@ -105,6 +105,7 @@ def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
     """Return a value for each step. After an early stop, the final one stays until the horizon."""
     curve = np.full(n_steps, np.nan)
     curve[: len(values)] = np.where(np.abs(values) < MAX_SIZE, values, np.nan)[:n_steps]
-    if len(known := curve[~np.isnan(curve)]):
+    known = curve[~np.isnan(curve)]
+    if len(known):
         curve[length : horizon if horizon > 1 else n_steps] = known[-1]
     return curve

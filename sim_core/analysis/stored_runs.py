@@ -290,7 +290,8 @@ def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
         return {}
     seconds, own = row.wall_seconds, row.metrics
     for name, factor in scales.items():
-        if (value := own.get(name)) is not None:
+        value = own.get(name)
+        if value is not None:
             own[name] = None if factor is None else converted(value, factor)
     return {
         **under_own_names(own, (*RESOURCES, COST) if has_cost else RESOURCES),

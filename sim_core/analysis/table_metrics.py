@@ -74,11 +74,16 @@ def _has_all_steps(part: Part) -> bool:
 def groups_in(column: pa.ChunkedArray) -> Any:
     """Return the group of each row as text, or None."""
     coded = column.combine_chunks().dictionary_encode(null_encoding="encode")
-    texts = [
-        None if v is None or v != v else str(v).removesuffix(".0" * isinstance(v, float))
-        for v in coded.dictionary.to_pylist()
-    ]
+    texts = list(map(_group_of, coded.dictionary.to_pylist()))
     return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
+
+
+def _group_of(value: object) -> str | None:
+    if value is None or value != value:  # NaN differs from itself
+        return None
+    if isinstance(value, float):
+        return str(value).removesuffix(".0")
+    return str(value)
 
 
 def _as_group(text: str, kind: pa.DataType) -> str:
@@ -114,7 +119,8 @@ class TableMetrics:
         over_steps, inner = None, SUMMARY.fullmatch(function.series)
         if not summary and inner and self._place_of(function.series) is None:
             over_steps, function = function, Expression(inner[2], inner[1])
-        if (place := self._place_of(function.series)) is None:
+        place = self._place_of(function.series)
+        if place is None:
             return None
         table, column, where = place
         if over_steps and not _has_history(table):
@@ -136,7 +142,8 @@ class TableMetrics:
         Raises:
             UserError: it is not, or they have not.
         """
-        if (metric := self.parse(name)) is None or not _has_history(metric.table):
+        metric = self.parse(name)
+        if metric is None or not _has_history(metric.table):
             return
         stepped = [part for part in metric.table.parts if part.stored.last_step]
         if metric.over_steps and not all(map(_has_all_steps, stepped)):
@@ -144,7 +151,8 @@ class TableMetrics:
                 f"{name} is about all steps, but these runs have not kept their agents at every step",
                 advice="Run them with collect.every=1",
             )
-        if at_end := self.plain_name(name):
+        at_end = self.plain_name(name)
+        if at_end:
             raise UserError(
                 f"{name} could be over the agents or over the steps",
                 advice=f"Write {at_end} for the agents at the end, or "
@@ -165,10 +173,10 @@ class TableMetrics:
     def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
         """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""
         for prefix, table in self._tables.items():
-            if name.startswith(f"{prefix}.") and (
-                column := _column(table, name[len(prefix) + 1 :])
-            ):
-                return table, column, ()
+            if name.startswith(f"{prefix}."):
+                column = _column(table, name[len(prefix) + 1 :])
+                if column:
+                    return table, column, ()
         owners = [
             k
             for k, table in self._tables.items()
@@ -206,18 +214,20 @@ class TableMetrics:
 
     def _values(self, table: RunTables, column: str) -> list[str]:
         found = (text for text in self._groups(table, column) if text is not None)
-        return sorted(found, key=lambda text: (len(text) * text.isdecimal(), text))
+        return sorted(found, key=lambda text: (len(text) if text.isdecimal() else 0, text))
 
     def notes(self, names: Iterable[str]) -> list[str]:
         """Say which rows the metrics of tables are made of."""
         notes = []
         for table, _, where, over_steps in filter(None, map(self.parse, names)):
-            rows = (
-                f"its {table.name} {'in each kept step' if over_steps else 'at the end'}"
-                if _has_agents(table)
-                else f"all rows of its table {table.name}"
-            )
-            notes.append(f"each run gives one value{' for each group' * bool(where)}, from {rows}")
+            if not _has_agents(table):
+                rows = f"all rows of its table {table.name}"
+            elif over_steps:
+                rows = f"its {table.name} in each kept step"
+            else:
+                rows = f"its {table.name} at the end"
+            how_many = "one value for each group" if where else "one value"
+            notes.append(f"each run gives {how_many}, from {rows}")
             for column, value in where:
                 values = self._values(table, column)
                 if value not in values and len(values) <= MAX_GROUPS:
@@ -237,7 +247,8 @@ class TableMetrics:
         names = []
         for text, better in directed(metrics or self._usual(group)).items():
             name = f"{text}.mean" if self._place_of(text) else text
-            if (metric := self.parse(name)) is None:
+            metric = self.parse(name)
+            if metric is None:
                 raise UserError(
                     f"{text} cannot be split into groups. Write COLUMN.mean, or likewise min, max, "
                     f"median, sum, std, count or p90. {self._contents()}"

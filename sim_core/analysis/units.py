@@ -83,7 +83,8 @@ def common_units(rows: Sequence[RunRow], declared: Mapping[str, Metric]) -> Unit
             if (value := row.metrics.get(name)) is not None
         ]
         printed = list(dict.fromkeys(number.unit for number in numbers))
-        if not (words := list(filter(None, printed))):
+        words = list(filter(None, printed))
+        if not words:
             continue
         wanted = (declared.get(name) or declared.get(name.removeprefix(PREFIX), Metric())).unit
         first = printed[0] if factors(printed, "") else words[0]

@@ -25,7 +25,8 @@ def in_detail(found: Findings) -> Findings:
         return replace(found, answer=replace(found.answer, notes=notes))
     tables, legend = _of_verdicts(report.of_outcomes)
     gaps = [" ".join(str(gap).split()) for gap in report.left_out]
-    gaps[MAX_GAPS:] = [f"{len(gaps) - MAX_GAPS} more, see --json"] * (len(gaps) > MAX_GAPS)
+    if len(gaps) > MAX_GAPS:
+        gaps[MAX_GAPS:] = [f"{len(gaps) - MAX_GAPS} more, see --json"]
     notes = (*found.answer.notes, *legend, *found.footnotes, *(f"left out: {gap}" for gap in gaps))
     overview = [*percentile_tables(report), *tables]
     return replace(
@@ -41,7 +42,9 @@ def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
         level, table = percent(1 - report.alpha), ranking_table(report.rankings[0], MAX_RANKS)
         kind = f"{level} range" if report.uncertainty else f"unadjusted {level} interval"
         return [table], [f"difference: from the first, with its {kind}.", FOR_VERDICTS]
-    return [], ["To see a whole ranking, pass one --metric.", FOR_VERDICTS] * bool(report.rankings)
+    if report.rankings:
+        return [], ["To see a whole ranking, pass one --metric.", FOR_VERDICTS]
+    return [], []
 
 
 def _with_size_in_title(table: ReportTable) -> ReportTable:

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison, most_significant
 from quorumlab.sim_core.analysis.comparison.factors import points_of
 from quorumlab.sim_core.analysis.comparison.formatting import (
     distinct,
@@ -17,7 +18,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
 )
 from quorumlab.sim_core.analysis.comparison.pairing import LOST
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.regression import OTHER_UNITS, Regression, defined
@@ -54,9 +55,10 @@ def findings_of_changes(
     statements += _of_others(found, ranked, after)
     n_points, gaps = len({c.point for c in found.comparisons}), list(_gaps(found, before, after))
     if not statements:
-        scope = f" at the {n_points:,} point{'s' * (n_points > 1)} with results in both" * (
-            n_points < len({run.label for run in after})
-        )
+        scope = ""
+        if n_points < len({run.label for run in after}):
+            points = "points" if n_points > 1 else "point"
+            scope = f" at the {n_points:,} {points} with results in both"
         heading += f". No metric has moved{scope}" if n_points else ". No metric can be compared"
     moved = [each for metric in ranked for each in by_metric[metric]]
     pairs = "Runs are paired by seed"
@@ -68,7 +70,7 @@ def findings_of_changes(
     is_many = len(moved) > FEW_ROWS
     layout = layout_of(points_of([*found.partners], after)) if is_many else None
     return Findings(
-        Answer(heading, (*statements, *map(Statement, gaps)), (legend,) * bool(moved), legend),
+        Answer(heading, (*statements, *map(Statement, gaps)), (legend,) if moved else (), legend),
         tables=[_table(moved, MAX_ROWS)] if moved else [],
         short_tables=[_table(moved, FEW_ROWS)] if moved else [],
         glance=_map(layout, found, ranked[0]) if layout and _is_plane(layout) else None,
@@ -88,7 +90,8 @@ def _of_others(found: Regression, ranked: Sequence[str], runs: Runs) -> Iterator
         groups["as before"] = [
             *dict.fromkeys(c.metric for c in found.comparisons if c.metric not in moved)
         ]
-    if parts := [f"{what}: {some(names)}" for what, names in groups.items() if names]:
+    parts = [f"{what}: {some(names)}" for what, names in groups.items() if names]
+    if parts:
         yield Statement("; ".join(parts))
 
 
@@ -122,7 +125,8 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
     for verdict in verdicts:
         lead, (where, largest) = f"{subject} is {verdict}", _largest(groups[verdict], n_points)
         text = f"{lead} than before {where}{_example(groups[verdict], largest)}"
-        if n_open := len(groups[Verdict.TOO_FEW]) * (verdict == verdicts[-1]):
+        n_open = len(groups[Verdict.TOO_FEW])
+        if n_open and verdict == verdicts[-1]:
             text += f". It is inconclusive at {n_open:,} more"
         yield Statement(text, largest.caution, lead, verdict, aside=_size(largest))
     for verdict in filter(groups.get, UNSURE):
@@ -160,7 +164,8 @@ def _largest(group: Sequence[Comparison], n_points: int) -> tuple[str, Compariso
 
 
 def _example(group: Sequence[Comparison], largest: Comparison) -> str:
-    return f"; most at {largest.point}" * (len(group) > 1) + f": {_figures(largest)}"
+    where = f"; most at {largest.point}" if len(group) > 1 else ""
+    return f"{where}: {_figures(largest)}"
 
 
 def _means(each: Comparison) -> list[str]:
@@ -194,9 +199,12 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
         ],
     }
     for what, labels in changed.items():
-        if n := len(labels):
-            yield f"{n:,} run{'s' * (n > 1)} {what}{'s' * (n == 1)}, at {some([*dict.fromkeys(labels)])}"
-    if curves := _other_curves(found, before, after):
+        if len(labels) == 1:
+            yield f"1 run {what}s, at {some(labels)}"
+        elif labels:
+            yield f"{len(labels):,} runs {what}, at {some([*dict.fromkeys(labels)])}"
+    curves = _other_curves(found, before, after)
+    if curves:
         yield f"the curve of {some(curves)} has changed before its last step"
     if found.other_units:
         yield f"{OTHER_UNITS.lower()}: {', '.join(found.other_units.values())}"
@@ -204,14 +212,16 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
     has, kept = defined(after) - added, {*found.partners.values()}
     had = {name for name in defined(before) - added if name in has or not parse_expression(name)}
     if found.lost and not changed["now fail"] and had <= has:
-        yield found.lost[0] + f", and {len(found.lost) - 1:,} more" * (len(found.lost) > 1)
+        first, *others = found.lost
+        yield f"{first}, and {len(others):,} more" if others else first
     alone = {
         "new points": [run.label for run in after if run.label not in found.partners],
         "points that are gone": [run.label for run in before if run.label not in kept],
         "new metrics": sorted(has - had) if had else [],
         "metrics that are gone": sorted(had - has) if has else [],
     }
-    if parts := [f"{k}: {some([*dict.fromkeys(names)])}" for k, names in alone.items() if names]:
+    parts = [f"{k}: {some([*dict.fromkeys(names)])}" for k, names in alone.items() if names]
+    if parts:
         yield "; ".join(parts)
 
 
@@ -225,15 +235,15 @@ def _table(moved: Sequence[Comparison], n_rows: int) -> ReportTable:
         for c in most_significant(moved, n_rows)
     ]
     heads = "point", "metric", "before", "now", "change", "p", "verdict"
-    few = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
-    return ReportTable(
-        "Changes", heads, rows, few * (len(moved) > n_rows), optional=("before", "p")
-    )
+    note = ""
+    if len(moved) > n_rows:
+        note = f"the {n_rows} most significant of {len(moved):,}; use --csv or --json for all"
+    return ReportTable("Changes", heads, rows, note, optional=("before", "p"))
 
 
 def _word(each: Comparison) -> str:
     word = "inconclusive" if each.verdict == Verdict.TOO_FEW else str(each.verdict)
-    return word + " (caution)" * bool(each.caution and each.is_finding)
+    return f"{word} (caution)" if each.caution and each.is_finding else word
 
 
 def _is_plane(layout: Layout) -> bool:
@@ -249,10 +259,13 @@ def _map(layout: Layout, found: Regression, metric: str) -> ReportTable:
     values = [[math.nan] * len(across.levels) for _ in down.levels]
     texts = [["-"] * len(across.levels) for _ in down.levels]
     for label, (row, column) in zip(layout.labels, layout.codes[:, axes], strict=True):
-        if label in own and (change := own[label].found.difference) is not None:
+        change = own[label].found.difference if label in own else None
+        if change is not None:
             values[row][column] = change
-            texts[row][column] = "*" * own[label].is_finding + f"{change:+z{form}}"
+            mark = "*" if own[label].is_finding else ""
+            texts[row][column] = f"{mark}{change:+z{form}}"
     rows = [Row(down.text(v), texts[k], values=values[k]) for k, v in enumerate(down.levels)]
     title = f"Change of {metric}, with a column for each {across.name}"
-    title += " (* more than chance)" * any(each.is_finding for each in own.values())
+    if any(each.is_finding for each in own.values()):
+        title += " (* more than chance)"
     return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)

@@ -37,7 +37,8 @@ def _tables(report: Report) -> Iterator[ReportTable]:
         ]
         title = f"{tornado.subject} ({plain(tornado.base)} at the base)"
         yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
-    if (found := report.uncertainty) is None:
+    found = report.uncertainty
+    if found is None:
         return
     for each in found.influences:
         between = f" of {each.point} minus {each.baseline}" if each.baseline else ""

@@ -8,6 +8,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.comparison import most_significant
 from quorumlab.sim_core.analysis.comparison.explanations import (
     PERCENTILE_HEADS,
     RANKING_HEADS,
@@ -28,7 +29,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
-from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, most_significant
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.interventions import change_steps
@@ -147,7 +148,8 @@ def findings_of_points(
 
 def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunRecord]) -> Answer:
     """Give a numbered point its settings in the first statement that names it."""
-    if not are_numbered(labels) or not (factors := factors_of_runs(labels, records)):
+    factors = factors_of_runs(labels, records) if are_numbered(labels) else []
+    if not factors:
         return answer
     unnamed = {label: index for index, label in enumerate(labels) if NUMBERED.fullmatch(label)}
 
@@ -200,7 +202,8 @@ def comparisons_of(report: Report) -> list[ReportTable]:
 
 def percentile_tables(report: Report) -> Iterator[ReportTable]:
     """Yield the table of percentiles across runs, if any were asked for."""
-    if rows := percentile_rows(report):
+    rows = percentile_rows(report)
+    if rows:
         few = (
             f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
         )
@@ -211,7 +214,8 @@ def percentile_tables(report: Report) -> Iterator[ReportTable]:
 def further_tables(report: Report) -> Iterator[ReportTable]:
     """Yield the tables of percentiles, and of a trade-off with prices."""
     yield from percentile_tables(report)
-    if (found := report.tradeoff) is not None and found.is_priced:
+    found = report.tradeoff
+    if found is not None and found.is_priced:
         cells = [
             Row(
                 o.label,

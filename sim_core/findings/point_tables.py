@@ -50,10 +50,13 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
     title, heads = means_title([p.intervals for p in points]), [*map(meanings.heading, metrics)]
     table = _table_of_points(title, heads, rows, points, "runs.parquet")
-    if others := {name for point in points for name in point.intervals} - set(metrics):
-        more = f"see runs.parquet for {len(others):,} more metric{'s' * (len(others) > 1)}"
+    others = {name for point in points for name in point.intervals} - set(metrics)
+    if others:
+        noun = "metrics" if len(others) > 1 else "metric"
+        more = f"see runs.parquet for {len(others):,} more {noun}"
         table = table._replace(note="; ".join(filter(None, [table.note, more])))
-    if not are_numbered([point.label for point in points]) or not (settings := settings_of(points)):
+    settings = settings_of(points) if are_numbered([point.label for point in points]) else []
+    if not settings:
         return table
     pairs = zip(settings[0].rows, table.rows, strict=True)
     named = [Row(own.cells[0], [*own.cells[1:], *means.cells]) for own, means in pairs]

@@ -28,24 +28,34 @@ Sentence = str | Cited
 
 def joined(parts: Iterable[str], separator: str = ", ") -> str:
     """Return the first parts as a list with "and"."""
-    *first, last = (every := list(parts))[:MAX_NAMED] or [""]
-    if n_more := len(every[MAX_NAMED:]):
+    every = list(parts)
+    *first, last = every[:MAX_NAMED] or [""]
+    n_more = len(every[MAX_NAMED:])
+    if n_more:
         first, last = [*first, last], f"{n_more:,} more"
     return f"{separator.join(first)} and {last}" if first else last
 
 
 def span_of(counts: Iterable[int], noun: str) -> str:
     """Return the range of some counts, such as "5 to 20 runs"."""
-    low, *_, high = sorted([*counts] * 2)
-    return f"{low:,} to {high:,} {noun}s" if low < high else f"{low:,} {noun}{'s' * (low != 1)}"
+    every = list(counts)
+    low, high = min(every), max(every)
+    if low < high:
+        return f"{low:,} to {high:,} {noun}s"
+    return f"1 {noun}" if low == 1 else f"{low:,} {noun}s"
 
 
 def _factor(factor: Factor, *, is_drawn: bool) -> str:
     if isinstance(factor, list):
-        return f"{'one of ' * is_drawn}{', '.join(map(str, factor))}"
+        values = ", ".join(map(str, factor))
+        return f"one of {values}" if is_drawn else values
     if isinstance(factor, Range):
-        kind = "whole numbers " if factor.integer else "uniform " * is_drawn
-        return f"{kind}from {factor.low:.10g} to {factor.high:.10g}{' on a log scale' * factor.log}"
+        span = f"from {factor.low:.10g} to {factor.high:.10g}"
+        if factor.log:
+            span += " on a log scale"
+        if factor.integer:
+            return f"whole numbers {span}"
+        return f"uniform {span}" if is_drawn else span
     numbers = factor.model_dump(exclude={"distribution", "integer"})
     given = ", ".join(f"{key} {value:.10g}" for key, value in numbers.items())
     if factor.is_cut:
@@ -59,7 +69,9 @@ def _factor(factor: Factor, *, is_drawn: bool) -> str:
             )
         )
         given += f", and mean {cut.mean():.4g} and sd {cut.std():.3g} after it"
-    return f"{factor.distribution} with {given}{', rounded' * factor.integer}"
+    if factor.integer:
+        given += ", rounded"
+    return f"{factor.distribution} with {given}"
 
 
 def factors_in_words(factors: Mapping[str, Factor], *, are_drawn: bool = True) -> str:

@@ -31,8 +31,9 @@ def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> 
     if not layout.is_grid:
         return _over_each_factor(sweep, first)
     table = _curve(sweep, intervals) if len(layout.factors) == 1 else _map(sweep, first)
-    is_partial = any(PARTLY in cell for row in table.rows for cell in row.cells)
-    return table._replace(title=table.title + f" ({PARTLY} some values are missing)" * is_partial)
+    if any(PARTLY in cell for row in table.rows for cell in row.cells):
+        return table._replace(title=f"{table.title} ({PARTLY} some values are missing)")
+    return table
 
 
 def _means(
@@ -49,7 +50,8 @@ def _means(
             texts.append("failed" if "None" in outcomes else min(outcomes, default="-"))
         else:
             n_whole = sum(len(finite[x]) == len(points[x]) for x in group if x in finite)
-            texts.append(PARTLY * (n_whole < size) + f"{mean:z{form}}")
+            mark = PARTLY if n_whole < size else ""
+            texts.append(f"{mark}{mean:z{form}}")
     return means, texts
 
 
@@ -152,7 +154,7 @@ def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
             percent(round(effect.share, 2)),
         )
         rows.append(Row(factor.name, [next(ends), line[:BAR], next(ends), span, share]))
-    some_only = f" (the strongest {len(rows)} of {len(alone)})" * (len(rows) < len(alone))
+    some_only = f" (the strongest {len(rows)} of {len(alone)})" if len(rows) < len(alone) else ""
     heads = "factor", "from", "", "to", first.metric, "share of the variance"
     return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", heads, rows)
 
@@ -170,7 +172,7 @@ def effects_table(sweep: Sweep) -> ReportTable:
                 " × ".join(effect.factors),
                 percent(round(effect.share, 3)),
                 "not tested" if effect.p_holm is None else probability(effect.p_holm),
-                f"{effect.shape}{' (caution)' * bool(effect.cautions)}",
+                f"{effect.shape} (caution)" if effect.cautions else str(effect.shape),
             ],
             "other" if effect.is_shown else "",
         )

@@ -158,7 +158,8 @@ def _standard_deviation(series: Floats, counts: Floats) -> float:
     >>> _standard_deviation(np.array([1.0, 4.0]), np.array([1.0, 3.0]))
     1.5
     """
-    if (n := counts.sum()) < 2:
+    n = counts.sum()
+    if n < 2:
         return math.nan
     deviations = series - np.sum(series * counts) / n
     return math.sqrt(np.sum(deviations**2 * counts) / (n - 1))
@@ -223,8 +224,12 @@ def is_malformed(text: str) -> bool:
     >>> [is_malformed(t) for t in ("max(ill", "max(ill)/2", "max(a)+max(b)", "max(ill)", "P(x>5)")]
     [True, True, True, False, False]
     """
-    text = threshold.metric if (threshold := parse_threshold(text)) else text
-    text = grouped[1] if (grouped := IN_GROUP.fullmatch(text)) else text
+    threshold = parse_threshold(text)
+    if threshold is not None:
+        text = threshold.metric
+    grouped = IN_GROUP.fullmatch(text)
+    if grouped is not None:
+        text = grouped[1]
     if not re.match(rf"\s*({ANY_FUNCTION})\(", text):
         return False
     depths = list(accumulate((sign == "(") - (sign == ")") for sign in text))

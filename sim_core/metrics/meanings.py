@@ -103,7 +103,8 @@ class Meanings:
                 return self._described[key]
         if (grouped := IN_GROUP.fullmatch(name)) is not None:
             return self.of(grouped[1])._replace(phrase="", title="", axis="", is_main=False)
-        if (threshold := parse_threshold(name)) is not None:
+        threshold = parse_threshold(name)
+        if threshold is not None:
             better = self.of(threshold.metric).better
             turned = {Direction.HIGHER: Direction.LOWER, Direction.LOWER: Direction.HIGHER}
             by_operator = {">": better, "<": turned.get(better, better)}

@@ -11,7 +11,7 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.differences import (
     Difference,
-    Method,
+    SignificanceTest,
     difference_of,
 )
 from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, probability
@@ -45,6 +45,8 @@ SEED_WITHOUT_EFFECT = Caution(
     ", so check that the seed has an effect. If the model has no randomness, set comparison.deterministic=true",
 )
 FOLDS_OVERLAP = Caution("folds overlap", ", so this is too certain")
+FEW_RUNS = 20
+"""Up to this many runs per point, the answer says what the runs can have missed."""
 
 
 @dataclass(frozen=True)
@@ -103,10 +105,8 @@ def missing_runs(evidence: Evidence) -> Caution | None:
 def lacking(label: str, values: Values, what: str) -> Caution:
     """Say how many runs of a point have no finite value."""
     n = int((~np.isfinite(values)).sum())
-    return Caution(
-        f"{n} of {len(values)} runs of {label} {'has' if n == 1 else 'have'} no {what}",
-        points=(label,),
-    )
+    verb = "has" if n == 1 else "have"
+    return Caution(f"{n} of {len(values)} runs of {label} {verb} no {what}", points=(label,))
 
 
 def could_be_turned(evidence: Evidence) -> bool:
@@ -162,7 +162,7 @@ def fold_caution(found: Difference, n_folds: int) -> Caution:
     """Return the caution for a cross-validation, with the p-value of Nadeau and Bengio (2003)."""
     from scipy import stats
 
-    if found.test != Method.PAIRED_T or not found.sd or found.difference is None:
+    if found.test != SignificanceTest.PAIRED_T or not found.sd or found.difference is None:
         return FOLDS_OVERLAP
     error = found.sd * (1 / found.n + 1 / (n_folds - 1)) ** 0.5
     p = 2 * float(stats.t.sf(abs(found.difference) / error, found.n - 1))

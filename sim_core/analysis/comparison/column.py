@@ -17,7 +17,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     fold_caution,
 )
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
-from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
+from quorumlab.sim_core.analysis.comparison.differences import EXACT, SignificanceTest
 from quorumlab.sim_core.analysis.comparison.early_ends import Courses, early_ends
 from quorumlab.sim_core.analysis.comparison.pairing import Key, Observations, RunValues, sample
 from quorumlab.sim_core.analysis.comparison.tails import Tails
@@ -177,9 +177,10 @@ class Column:
             matters = p is None or p < self.alpha
         if not matters:
             return ()
+        means = " vs ".join(f"{mean:,.4g}" for mean in own)
         return (
             Caution(
-                f"the model last collected {' vs '.join(f'{x:,.4g}' for x in own)}",
+                f"the model last collected {means}",
                 ", some steps before this reading at the end. If it resets this value when it "
                 "collects, set collect.again=false",
             ),
@@ -194,7 +195,8 @@ class Column:
         if self.expects_all_seeds and claim.sample.is_paired:
             for label, other in (claim.labels, claim.labels[::-1]):
                 seeds = self.points[other].keys()
-                if n := len(seeds - self.points[label].keys()):
+                n = len(seeds - self.points[label].keys())
+                if n:
                     yield Caution(
                         f"{label} has no run for {n} of the {len(seeds)} seeds of {other}",
                         points=(label, other),
@@ -208,6 +210,8 @@ class Column:
             if not self.has_chance and all(map(is_constant, sides)):
                 yield SEED_WITHOUT_EFFECT
         elif not (
-            self.is_exact or claim.found.test == Method.NONE or self.is_shifted(claim.sample)
+            self.is_exact
+            or claim.found.test == SignificanceTest.NONE
+            or self.is_shifted(claim.sample)
         ):
             yield self.tails.caution(claim)

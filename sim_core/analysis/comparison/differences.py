@@ -21,7 +21,7 @@ from quorumlab.sim_core.analysis.events import (
 )
 
 
-class Method(StrEnum):
+class SignificanceTest(StrEnum):
     """The test behind a p-value."""
 
     PAIRED_T = "paired t"
@@ -40,14 +40,14 @@ class Method(StrEnum):
     """Fewer than two values."""
 
 
-EXACT = (Method.MCNEMAR, Method.FISHER)
+EXACT = (SignificanceTest.MCNEMAR, SignificanceTest.FISHER)
 
 
 @dataclass(frozen=True)
 class Difference:
     """Point minus baseline: estimates, interval and p-value. Undefined values are None."""
 
-    test: Method
+    test: SignificanceTest
     is_paired: bool
     n: int
     """Number of pairs, or of the point's values if unpaired."""
@@ -125,7 +125,8 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
         [values - others] if is_paired else [values, others],
     )
     variances = [part.var(ddof=1) / len(part) for part in parts]
-    if (variance := sum(variances)) <= ROUNDING**2:
+    variance = sum(variances)
+    if variance <= ROUNDING**2:
         return 0.5 ** len(values) if lead > ROUNDING and not is_constant(others) else 1.0
     freedom = variance**2 / sum(v**2 / (len(p) - 1) for v, p in zip(variances, parts, strict=True))
     return float(special.stdtr(freedom, -lead / math.sqrt(variance)))
@@ -206,7 +207,7 @@ def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     if is_paired and difference is not None:
         difference = float((values - baseline).mean())
     n, n_baseline = len(values), len(baseline)
-    return Difference(Method.NONE, is_paired, n, n_baseline, mean, other, difference)
+    return Difference(SignificanceTest.NONE, is_paired, n, n_baseline, mean, other, difference)
 
 
 def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
@@ -217,7 +218,7 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
     from scipy.special import stdtr, stdtrit  # SciPy's t tests take twenty times as long
 
     effect = None
-    method = Method.PAIRED_T if found.is_paired else Method.WELCH
+    method = SignificanceTest.PAIRED_T if found.is_paired else SignificanceTest.WELCH
     mean, error, freedom = (_paired if found.is_paired else _welch)(values, baseline)
     tail = (1 - (1 - alpha)) / 2
     low, high = stdtrit(freedom, [tail, 1 - tail]) * error + mean
@@ -259,7 +260,7 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
     n, m = found.n, found.n_baseline
     if found.is_paired:
         method, k, j = (
-            Method.MCNEMAR,
+            SignificanceTest.MCNEMAR,
             int((values > baseline).sum()),
             int((values < baseline).sum()),
         )
@@ -267,7 +268,7 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
     else:
         from scipy import stats
 
-        method, k, j = Method.FISHER, int(values.sum()), int(baseline.sum())
+        method, k, j = SignificanceTest.FISHER, int(values.sum()), int(baseline.sum())
         p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
     (low, high), (other_low, other_high) = share_interval(k, n, alpha), share_interval(j, m, alpha)
 
@@ -291,11 +292,11 @@ def _constant(found: Difference, *, are_copies: bool) -> Difference:
     """Test a difference that has no variance. Copies of one run are no evidence."""
     found = replace(found, sd=0.0)
     if abs(found.difference or 0.0) <= ROUNDING:
-        equal = replace(found, test=Method.EQUAL, difference=0.0)
+        equal = replace(found, test=SignificanceTest.EQUAL, difference=0.0)
         return equal if are_copies else replace(equal, p=1.0, ci_low=0.0, ci_high=0.0)
     if are_copies:
-        return replace(found, test=Method.COPIES)
-    return replace(found, test=Method.SIGN, p=2 * 0.5**found.n)
+        return replace(found, test=SignificanceTest.COPIES)
+    return replace(found, test=SignificanceTest.SIGN, p=2 * 0.5**found.n)
 
 
 EQUAL_OUTCOMES = 6

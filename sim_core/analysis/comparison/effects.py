@@ -74,9 +74,8 @@ class Effect:
             means, joint = [means[0], means[-1]], " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
         course = joint.join(f"{text} at {level}" for (level, _), text in texts)
-        return Claim(
-            f"{names} {'matters' if self.is_shown else 'has no clear effect on average'} ({p}): {course}"
-        )
+        predicate = "matters" if self.is_shown else "has no clear effect on average"
+        return Claim(f"{names} {predicate} ({p}): {course}")
 
     def to_json(self) -> dict[str, object]:
         """Return the effect as JSON-compatible values."""

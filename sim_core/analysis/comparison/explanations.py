@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from statistics import median
 
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison
 from quorumlab.sim_core.analysis.comparison.differences import EXACT
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import (
@@ -16,13 +17,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     with_interval,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.verdicts import (
-    EXPLAINED,
-    MIN_MEAN,
-    Comparison,
-    Verdict,
-    round_up,
-)
+from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, MIN_MEAN, Verdict, round_up
 from quorumlab.sim_core.analysis.intervals import with_range
 from quorumlab.sim_core.analysis.uncertainty.ranges import runs_for_percentile
 
@@ -152,9 +147,10 @@ def explanations(report: Report) -> list[str]:
     if not report.n_tests:
         return []
     least = plain(report.smallest.relative * MIN_MEAN)
+    tests = "test" if report.n_tests == 1 else "tests"
     lines = [
         f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
-        f"p: Holm-adjusted for {report.n_tests} test{'s' * (report.n_tests != 1)}; significant below {report.alpha:g}.",
+        f"p: Holm-adjusted for {report.n_tests} {tests}; significant below {report.alpha:g}.",
         "d: effect size. saved: share of the variance that pairing removed.",
     ]
     is_open = any(c.replicates_needed for c in report.comparisons)

@@ -161,7 +161,8 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
         return next((x for x in levels if sum(map(ne, own, levels[x])) == n_factors), None)
 
     point = at_distance(baseline, 2)
-    if point is None or (neighbour := at_distance(point, 1)) is None:
+    neighbour = None if point is None else at_distance(point, 1)
+    if neighbour is None:
         return ""
     return (
         f"Note: {point} differs from the baseline in two factors. To isolate one of them, "

@@ -9,6 +9,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.bands import Bands
 from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison, by_p_value
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
 )
@@ -20,12 +21,7 @@ from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
-from quorumlab.sim_core.analysis.comparison.verdicts import (
-    MIN_MEAN,
-    Comparison,
-    SmallestEffect,
-    by_p_value,
-)
+from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, SmallestEffect
 from quorumlab.sim_core.analysis.intervals import (
     Interval,
 )

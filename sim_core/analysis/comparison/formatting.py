@@ -161,5 +161,6 @@ def percent(share: float) -> str:
     """
     if 0.99 < share < 1:
         missing = round(100 * (1 - share), MAX_DIGITS)
-        return f"{100 * share:.{digits_of(missing) - 1 if missing else 0}f} %"
+        digits = digits_of(missing) - 1 if missing else 0
+        return f"{100 * share:.{digits}f} %"
     return f"{100 * share:.2g} %" if abs(share) < 0.995 else f"{100 * share:.0f} %"

@@ -45,7 +45,8 @@ def _when(bands: Bands, first: int, last: int) -> str:
 
 def on_inputs(report: Report) -> Iterator[Claim]:
     """Yield which inputs matter for the first open question, and what knowing them would be worth."""
-    if (found := report.uncertainty) is None:
+    found = report.uncertainty
+    if found is None:
         return
     worth = next((each for each in found.information if each.perfect > 0), None)
     leaders = {ranking.metric: ranking.standings[0].label for ranking in report.rankings}
@@ -93,9 +94,11 @@ def _short(key: str) -> str:
 
 def on_ranges(report: Report) -> Iterator[str]:
     """Yield what ranges and chances mean, and how exact they are."""
-    if (found := report.uncertainty) is None:
+    found = report.uncertainty
+    if found is None:
         return
-    text = f"Ranges and percentages are over {found.n_draws:,} draw{'s' * (found.n_draws > 1)} of the uncertain inputs"
+    draws = "draws" if found.n_draws > 1 else "draw"
+    text = f"Ranges and percentages are over {found.n_draws:,} {draws} of the uncertain inputs"
     spreads = [(c, c.spread) for c in report.comparisons if c.spread and c.spread.sd_chance]
     if found.seeds > 1:
         yield f"{text}, each the mean of {found.seeds} seeds. That leaves some of the model's randomness in them."

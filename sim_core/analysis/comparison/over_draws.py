@@ -12,15 +12,12 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.cautions import MANY_MISSING, Evidence, missing_runs
 from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.column import Column
-from quorumlab.sim_core.analysis.comparison.differences import Method
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison
+from quorumlab.sim_core.analysis.comparison.differences import SignificanceTest
 from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.pairing import Key, mean_of, values_by_point
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking, Standing, missing_values
-from quorumlab.sim_core.analysis.comparison.verdicts import (
-    Comparison,
-    Verdict,
-    direction_of,
-)
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, direction_of
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.per_draw import has_several_seeds
 from quorumlab.sim_core.analysis.records import RunRecord
@@ -72,9 +69,10 @@ class Draws:
         """Return the comparison of two points that have the same draws."""
         part, alpha = evidence.sample, column.alpha
         spread = spread_of(part.values, part.baseline, alpha)
-        if sources := self._sources(column.metric, evidence.labels):
+        sources = self._sources(column.metric, evidence.labels)
+        if sources:
             spread = spread._replace(sd_inputs=sources[0], sd_chance=sources[1])
-        found = replace(evidence.found, test=Method.RANGE, p=None)
+        found = replace(evidence.found, test=SignificanceTest.RANGE, p=None)
         verdict = _verdict(spread, found.difference or 0.0, found.n, least, column)
         if found.n <= (1 - MANY_MISSING) * len(part.all_values):
             verdict = Verdict.INCOMPLETE
@@ -104,11 +102,8 @@ class Draws:
         own, other = values_by_point(self._records, labels, metric).values()
         gaps: dict[int | None, list[float]] = {}
         for key, value in own.items():
-            if (
-                value is not None
-                and (base := other.get(key)) is not None
-                and math.isfinite(value - base)
-            ):
+            base = other.get(key)
+            if value is not None and base is not None and math.isfinite(value - base):
                 gaps.setdefault(self._draw_of[key], []).append(value - base)
         return two_sources([np.array(runs) for runs in gaps.values()])
 
@@ -124,7 +119,8 @@ class Draws:
                 keys, values = complete_draws([column], labels)
                 if len(keys) >= FEWEST_DRAWS and len(influences) < MAX_INFLUENCES:
                     gaps = values[0, 0] - values[0, 1] if pairs else values[0, 0]
-                    if shares := self._inputs_of(keys).shares(gaps):
+                    shares = self._inputs_of(keys).shares(gaps)
+                    if shares:
                         influences.append(
                             Influence(column.metric, labels[0], baseline if pairs else None, shares)
                         )
@@ -141,13 +137,13 @@ class Draws:
             if column.meaning.better != Direction.NEITHER and len(column.finite) > 1:
                 keys, values = complete_draws([column], list(column.finite))
                 is_whole = len(keys) > (1 - MANY_MISSING) * len(self._drawn)
-                if (
-                    len(keys) >= FEWEST_DRAWS and is_whole
-                ):  # the missing ones may be the telling ones
+                # Missing draws may be just those in which another point would be the best.
+                if len(keys) >= FEWEST_DRAWS and is_whole:
                     yield self._inputs_of(keys).information(column.metric, column.sign * values[0])
 
     def _inputs_of(self, keys: Sequence[Key]) -> Inputs:
-        if (known := tuple(keys)) not in self._inputs:
+        known = tuple(keys)
+        if known not in self._inputs:
             draws: list[Mapping[str, Any]] = [self._drawn[key] for key in keys]
             self._inputs = {known: Inputs(draws)}
         return self._inputs[known]
@@ -159,9 +155,8 @@ def complete_draws(columns: Sequence[Column], labels: Sequence[str]) -> tuple[li
     rows = [[[column.points[x].get(key) for key in keys] for x in labels] for column in columns]
     values = np.array(rows, dtype=np.float64).reshape(len(columns), len(labels), len(keys))
     is_whole = np.isfinite(values).all(axis=(0, 1))
-    return [key for key, keep in zip(keys, np.ravel(is_whole), strict=True) if keep], values[
-        ..., is_whole
-    ]
+    complete = [key for key, keep in zip(keys, np.ravel(is_whole), strict=True) if keep]
+    return complete, values[..., is_whole]
 
 
 def _verdict(
@@ -219,9 +214,10 @@ def ranking_over_draws(column: Column) -> Ranking | None:
     alone = standings[0].chance_alone
     share = "every draw" if alone == 1 else f"{percent(alone)} of draws"
     claim = f" and is the best in {share}" + (f"; {', '.join(named)}" if named else "")
+    ties = float((~is_alone).mean())
     if not is_alone.any():
         claim = ". Several points tie for the best in every draw"
-    elif ties := float((~is_alone).mean()):
+    elif ties:
         claim += f". Several points tie in another {percent(ties)}"
     return Ranking(
         column.metric,

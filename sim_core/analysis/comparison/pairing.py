@@ -114,7 +114,8 @@ class LeftOut:
     reason: str
 
     def __str__(self) -> str:
-        return f"{self.point}: {self.n} {'run' if self.n == 1 else 'runs'} {self.reason}"
+        runs = "run" if self.n == 1 else "runs"
+        return f"{self.point}: {self.n} {runs} {self.reason}"
 
 
 def values_by_point(

@@ -115,11 +115,7 @@ class Ranking:
         leaves = "dropped" if self.is_selection else "ruled out"
         texts = [stays if standing.can_be_best else leaves for standing in self.standings]
         if self.standings[0].chance_best is not None:
-            texts = [
-                f"best in {percent(s.chance_alone)}"
-                + f", tied in {percent(s.chance_tied)}" * bool(s.chance_tied)
-                for s in self.standings
-            ]
+            texts = list(map(_chances_in_words, self.standings))
         texts[0] += " (caution)" if self.caution else ""
         pairs = zip(texts, self.standings, strict=True)
         return [f"{text}; {s.n_missing} missing" if s.n_missing else text for text, s in pairs]
@@ -154,6 +150,13 @@ class Ranking:
         return self.answer + (f". Caution: {self.caution}" if self.caution else "")
 
 
+def _chances_in_words(standing: Standing) -> str:
+    text = f"best in {percent(standing.chance_alone)}"
+    if standing.chance_tied:
+        text += f", tied in {percent(standing.chance_tied)}"
+    return text
+
+
 def rank_points(
     column: Column, race: Race | None = None, decided: Decided | None = None
 ) -> Ranking | None:
@@ -186,8 +189,8 @@ def rank_points(
             )
         )
     cautions: list[Caution | None] = [*column.cautions_for(*order), *missing_values(column)]
-    if race and selected is None and (early := _dropped_early(field, order[0], race)):
-        cautions.append(early)
+    if race and selected is None:
+        cautions.append(_dropped_early(field, order[0], race))
     cautions.append(_doubt(field, order, [label for label in order if label not in possible]))
     return Ranking(
         column.metric,
@@ -384,7 +387,9 @@ def missing_values(column: Column) -> Iterator[Caution]:
     for label in gaps[:MAX_DOUBTED]:
         values = column.values[label]
         yield lacking(label, values, "finite value" if np.isinf(values).any() else "value")
-    if more := gaps[MAX_DOUBTED:]:
+    more = gaps[MAX_DOUBTED:]
+    if more:
         yield Caution(f"values are also missing for {some(more)}", points=first_few(more))
-    if late := [label for label, values in column.values.items() if not len(values)]:
+    late = [label for label, values in column.values.items() if not len(values)]
+    if late:
         yield Caution(f"there are no results yet for {some(late)}", points=first_few(late))

@@ -110,7 +110,8 @@ def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: flo
     from scipy.special import stdtrit
 
     samples = [sign * column.finite[label] for label, sign in signs.items()]
-    if (n := min(map(len, samples))) < 2:
+    n = min(map(len, samples))
+    if n < 2:
         return False
     error = sum(values.var(ddof=1) / len(values) for values in samples) ** 0.5
     return bool(abs(sum(map(mean_of, samples))) > stdtrit(n - 1, 1 - level / 2) * error)

@@ -90,11 +90,11 @@ class TradeOff:
         if self.is_priced and priced:
             shown = [frontier[0], *priced[:MAX_STEPS]]
             names = [" or ".join(option.label for option in tied) for tied in shown]
-            steps = [
-                f"{price} from {cheaper} to {name}" + f" ({interval})" * bool(interval)
-                for tied, cheaper, name in zip(priced, names, names[1:], strict=False)
-                for price, interval in [self.price(tied[0])]
-            ]
+            steps = []
+            for tied, cheaper, name in zip(priced, names, names[1:], strict=False):
+                price, interval = self.price(tied[0])
+                step = f"{price} from {cheaper} to {name}"
+                steps.append(f"{step} ({interval})" if interval else step)
             how = "gained" if self.signs[1] > 0 else "avoided"
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
             named = tuple(option.label for tied in shown for option in tied)
@@ -106,12 +106,13 @@ class TradeOff:
                 f"in both {cost} and {effect}{self.certainty[label]}",
                 (label, winner),
             )
-        if rest := [label for label, _ in dominated[MAX_DOMINATED:]]:
-            yield Claim(
-                f"{'also ' * bool(first)}dominated on average: {some(rest)}", first_few(rest)
-            )
+        rest = [label for label, _ in dominated[MAX_DOMINATED:]]
+        if rest:
+            words = "also dominated" if first else "dominated"
+            yield Claim(f"{words} on average: {some(rest)}", first_few(rest))
         left = [option for option in self.options if not option.dominated_by]
-        if self.is_priced and (bent := [o.label for o in left if not o.is_on_frontier]):
+        bent = [option.label for option in left if not option.is_on_frontier]
+        if self.is_priced and bent:
             yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
         elif not self.is_priced and len(self.options) > 2 and len({o.cost for o in left}) > 1:
             labels = [option.label for option in left]
@@ -202,9 +203,10 @@ def _price_intervals(
         )
         samples = [draws[after], draws[before]] if draws else [own[:, 0] for own in values]
         is_paired = bool(draws) or keys[0] == keys[1]
-        if ends := price_interval(
+        ends = price_interval(
             signs * samples[0], signs * samples[1], cost.alpha, is_paired=is_paired
-        ):
+        )
+        if ends:
             yield after, ends
 
 

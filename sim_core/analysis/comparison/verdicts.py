@@ -3,39 +3,17 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-import numpy as np
-
-from quorumlab.sim_core.analysis.comparison.claims import (
-    NOT_TESTED,
-    ONLY_IF_EXACT,
-    Cautions,
-    Claim,
-    worded,
-)
 from quorumlab.sim_core.analysis.comparison.differences import (
     EXACT,
-    MAX_REPLICATES,
     Difference,
-    Method,
+    SignificanceTest,
     replicates_needed,
 )
-from quorumlab.sim_core.analysis.comparison.formatting import (
-    apart,
-    percent,
-    plain,
-    probability,
-    with_interval,
-)
-from quorumlab.sim_core.analysis.comparison.pairing import Observations
-from quorumlab.sim_core.analysis.events import are_events
-from quorumlab.sim_core.analysis.intervals import with_margin, with_range
-from quorumlab.sim_core.analysis.uncertainty.ranges import Spread
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
-from quorumlab.sim_core.metrics.outcomes import as_subject
+from quorumlab.sim_core.metrics.meanings import Direction
 
 
 class Verdict(StrEnum):
@@ -107,285 +85,6 @@ class SmallestEffect:
         return self.relative * (max(mean, MIN_MEAN) if is_share else mean) or None
 
 
-@dataclass(frozen=True)
-class Comparison:
-    """The comparison of a point with its baseline in one metric."""
-
-    point: str
-    baseline: str
-    metric: str
-    found: Difference
-    n_undefined: int
-    """Replicates left out because the metric is undefined in them or in their baseline."""
-    p_adjusted: float | None
-    """Holm-adjusted over all comparisons in the report."""
-    smallest_effect: float | None
-    replicates_needed: int | None
-    """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
-    verdict: Verdict
-    meaning: Metric = field(default=Metric(), repr=False)
-    cautions: Cautions = ()
-    """What speaks against the verdict, or why there is none."""
-    sample: Observations | None = field(default=None, repr=False, compare=False)
-    when: str = ""
-    """Words for the step that the values are of."""
-    words: str = ""
-    """What sentences call an outcome that is an expression."""
-    spread: Spread | None = None
-    """With uncertain inputs, how the difference varies over the draws."""
-    alpha: float = 0.05
-    is_shifted: bool = False
-    """See `Column.is_shifted`."""
-    replicates_to_settle: int | None = None
-    """See `to_settle`."""
-
-    @property
-    def caution(self) -> str:
-        """The cautions as text."""
-        return worded(self.cautions)
-
-    @property
-    def is_finding(self) -> bool:
-        """Whether the difference is significant, or a fact."""
-        return self.verdict in FINDINGS
-
-    @property
-    def is_fact(self) -> bool:
-        """Whether the difference is the same in every run, so that it needs no test."""
-        return self.is_finding and (self.is_shifted or self.found.p is None) and self.spread is None
-
-    @property
-    def amount(self) -> str:
-        """The difference ± its margin of error, and its range over the draws if there are any."""
-        if self.spread is not None:
-            return with_range(self.found.difference or 0.0, *self.spread[:2], self._margin())
-        return self._amount(1)
-
-    def _margin(self, scale: int = 1) -> float | None:
-        """Return the longer side of the difference's confidence interval."""
-        found = self.found
-        if found.difference is None or found.ci_low is None or found.ci_high is None:
-            return None
-        return scale * max(found.ci_high - found.difference, found.difference - found.ci_low)
-
-    def _amount(self, scale: int) -> str:
-        found = self.found
-        if found.difference is None:
-            return "-"
-        ends = (None if end is None else scale * end for end in (found.ci_low, found.ci_high))
-        return with_interval(scale * found.difference, *ends)
-
-    @property
-    def sentence(self) -> str:
-        """The comparison as a sentence, with its caution."""
-        if self.caution and self.verdict not in EXPLAINED:
-            return f"{self.claim}. Caution: {self.caution}"
-        return self.claim
-
-    @property
-    def claim(self) -> str:
-        """The sentence without its caution."""
-        return self.wording.text
-
-    @property
-    def wording(self) -> Claim:
-        """The claim in its parts."""
-        points = self.point, self.baseline
-        if self.spread is not None and self.verdict in (*FINDINGS, Verdict.UNCERTAIN):
-            if self.sample is not None and are_events([*self.sample.values, *self.sample.baseline]):
-                own, other = (
-                    percent(x or 0.0) for x in (self.found.mean, self.found.baseline_mean)
-                )
-                low, high = self.found.ci_low, self.found.ci_high
-                is_clear = low is not None and high is not None and low * high > 0
-                unclear = f"for {self._subject}{self.when}, {self.point} does not differ clearly"
-                lead = self.lead if is_clear else unclear
-                return Claim(f"{lead}: {own} of draws, vs {other} with {self.baseline}", points)
-            words, aside = self._over_draws(self.spread)
-            found = Claim(f"{self.lead} than {self.baseline} {words}", points, aside)
-        elif self.is_finding:
-            subject = "" if self.meaning.phrase else f" in {self._subject}"
-            words, aside = self._finding()
-            found = Claim(
-                f"{self.point} is {self.verdict}{subject}{self.when}: {words}", points, aside
-            )
-        else:
-            subject = (
-                f"{self.point} against {self.baseline}: {as_subject(self._subject)}{self.when}"
-            )
-            found = Claim(f"{subject} {self._predicate()}", points)
-        return found
-
-    @property
-    def _subject(self) -> str:
-        return self.words or self.metric
-
-    @property
-    def lead(self) -> str:
-        """The start of the sentence of a finding, or of a result over draws."""
-        lead = f"{self.point} is {direction_of(self.found.difference or 0.0, self.meaning.better)}"
-        return lead if self.spread is None else f"for {self._subject}{self.when}, {lead}"
-
-    @property
-    def chance(self) -> float | None:
-        """The share of the draws in which the difference has the sign of its mean."""
-        if self.spread is None:
-            return None
-        is_higher = (self.found.difference or 0.0) > 0
-        return self.spread.chance_higher if is_higher else self.spread.chance_lower
-
-    def _over_draws(self, spread: Spread) -> tuple[str, str]:
-        difference, ties = (
-            self.found.difference or 0.0,
-            1 - spread.chance_lower - spread.chance_higher,
-        )
-        chance = "every draw" if self.chance == 1 else f"{percent(self.chance or 0.0)} of draws"
-        chance += f", and equal in {percent(ties)}" if ties > 0.005 else ""
-        scale, unit = (100, " percentage points") if self.meaning.is_share else (1, "")
-        mean = scale * abs(difference)
-        size = with_margin(mean, self._margin(scale)) or plain(mean)
-        size += f" {self.meaning.unit}".rstrip() or unit
-        how, other = ("higher", "lower") if difference > 0 else ("lower", "higher")
-        sign = scale if difference > 0 else -scale
-        least, most = sorted(sign * end + 0.0 for end in spread[:2])
-        subject = f"in {chance}: {size} {how}"
-        if math.isclose(least, most) and math.isclose(most, sign * difference):
-            return subject, ""
-        texts = [plain(abs(least)), plain(abs(most))]
-        texts = apart([abs(least), abs(most)]) if texts[0] == texts[1] else texts
-        ends = f"{texts[0]} to {texts[1]}"
-        if least < 0:
-            ends = f"from {texts[0]} {other} to {texts[1]} {how if most >= 0 else other}"
-        return f"{subject} on average", f"{percent(1 - self.alpha)} range {ends}"
-
-    def _finding(self) -> tuple[str, str]:
-        phrase = self.meaning.phrase or "{}"
-        is_share = self.meaning.is_share and phrase.startswith("{} of")
-        mean, other = (
-            percent(value) if is_share and value is not None else plain(value)
-            for value in (self.found.mean, self.found.baseline_mean)
-        )
-        if mean == other and not is_share:
-            mean, other = apart([self.found.mean or 0.0, self.found.baseline_mean or 0.0])
-        if self.meaning.unit and self.meaning.unit not in self.meaning.phrase.split():
-            mean, other = (f"{text} {self.meaning.unit}" for text in (mean, other))
-        joint = " vs" if phrase.endswith("{}") else ", vs"
-        scale, unit = (100, " percentage points") if is_share else (1, "")
-        amount = self._amount(scale) + unit
-        if self.found.test == Method.SIGN:
-            amount += f" in all {self.found.n} pairs"
-        if self.is_small and self.smallest_effect is not None:
-            amount += f", a small effect of less than {plain(scale * self.smallest_effect)}"
-        means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}{self._pairs}"
-        if self.is_fact:
-            difference = scale * (self.found.difference or 0.0)
-            more = "more" if difference > 0 else "less"
-            return means, f"{plain(abs(difference))}{unit} {more} in every run"
-        return means, f"{amount}, {probability(self.p_adjusted)}"
-
-    @property
-    def _pairs(self) -> str:
-        """Words for the runs that the figures are of, if a point has others."""
-        has_others = self.sample is not None and self.sample.stored_means is not None
-        return f", in their {self.found.n:,} pair{'s' * (self.found.n != 1)}" if has_others else ""
-
-    def _predicate(self) -> str:
-        found, p = self.found, probability(self.p_adjusted)
-        units = f"{found.n} pairs" if found.is_paired else "values"
-        if self.verdict == Verdict.UNDEFINED:
-            return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
-        if self.spread is not None:
-            return {
-                Verdict.EQUAL: "is equal in every draw",
-                Verdict.INCOMPLETE: f"is inconclusive, because {self.caution}",
-            }.get(self.verdict, f"shows no relevant difference: {self.amount}")
-        if self.verdict == Verdict.INCOMPLETE:
-            has_all = (
-                self.sample is not None
-                and np.isfinite(self.sample.all_values).all()
-                and np.isfinite(self.sample.all_baseline).all()
-            )
-            others = "" if has_all else f". The other runs give {self.amount}, {p}"
-            return f"is inconclusive, because {self.caution}{others}"
-        if self.cautions == (ONLY_IF_EXACT,):
-            means = " vs ".join(apart([found.mean or 0.0, found.baseline_mean or 0.0]))
-            means = f"{means} {self.meaning.unit}".rstrip()
-            return f"differs by {self.amount}, {means} ({NOT_TESTED})"
-        if self.verdict == Verdict.UNTESTED:
-            return f"differs by {self.amount}, but cannot be tested: {self.caution}"
-        if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:
-            risk = percent(max(found.ci_high or 0.0, -(found.ci_low or 0.0)))
-            other = "a 0" if found.mean else "an event"
-            return (
-                f"is inconclusive: it is {plain(found.mean)} in all {units}, which only rules out "
-                f"a chance above {risk} of {other}"
-            )
-        if self.verdict == Verdict.EQUAL and found.p is None and not self._pairs:
-            return f"is {plain(found.mean)} in every run of both"
-        if self.verdict == Verdict.EQUAL:
-            return f"is equal in all {units}"
-        if self.verdict == Verdict.NO_DIFFERENCE:
-            return (
-                f"shows no relevant difference (smaller than {plain(self.smallest_effect)}): "
-                f"{self.amount}, {p}"
-            )
-        if (found.ci_low or 0.0) * (found.ci_high or 0.0) > 0 and found.p != self.p_adjusted:
-            p += " after allowing for the other tests"
-        return f"is inconclusive{self._pairs}: {self.amount}, {p}; {self.advice}"
-
-    @property
-    def _is_one_outcome(self) -> bool:
-        found = self.found
-        return found.test in EXACT and found.mean in (0, 1) and found.mean == found.baseline_mean
-
-    @property
-    def advice(self) -> str:
-        """Advice on how to resolve an inconclusive comparison."""
-        found = self.found
-        if found.p is None:
-            return "each point needs at least two replicates"
-        if (n := self.replicates_to_settle) is not None:
-            return f"about {round_up(n):,} replicates would settle a difference of this size"
-        if self.smallest_effect is None:
-            return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
-        if self.replicates_needed is None:
-            return f"more than {MAX_REPLICATES:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
-        needed = round_up(self.replicates_needed)
-        if found.sd == 0 and found.difference:
-            return f"about {needed:,} replicates are needed if all of them agree"
-        return f"about {needed:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
-
-    @property
-    def is_small(self) -> bool:
-        """Whether the interval rules out every relevant difference."""
-        if self.spread is not None:
-            return max(map(abs, self.spread[:2])) < (self.smallest_effect or 0.0)
-        return excludes(self.found, self.smallest_effect)
-
-    @property
-    def saved(self) -> str:
-        """The share of variance that pairing saved."""
-        return (
-            "-" if self.found.variance_saved is None else f"{100 * self.found.variance_saved:.0f} %"
-        )
-
-
-def by_p_value(comparison: Comparison) -> tuple[float, float]:
-    """Return a key that sorts comparisons by their p-values: facts first, the untested last."""
-    p, adjusted = comparison.found.p, comparison.p_adjusted
-    if comparison.is_fact:
-        return 0.0, 0.0
-    if comparison.chance is not None:
-        return 1 - comparison.chance, 0.0
-    return 2.0 if adjusted is None else adjusted, 2.0 if p is None else p
-
-
-def most_significant(comparisons: Sequence[Comparison], limit: int) -> list[Comparison]:
-    """Return at most `limit` comparisons, those with the smallest p-values, in their given order."""
-    ranked = sorted(range(len(comparisons)), key=lambda index: by_p_value(comparisons[index]))
-    return [comparisons[index] for index in sorted(ranked[:limit])]
-
-
 def verdict_of(
     found: Difference,
     p_adjusted: float | None,
@@ -403,11 +102,11 @@ def verdict_of(
     """
     if found.difference is None:
         return Verdict.UNDEFINED
-    if found.test == Method.EQUAL:
+    if found.test == SignificanceTest.EQUAL:
         return Verdict.EQUAL
     if is_fact:
         return direction_of(found.difference, better) if found.difference else Verdict.EQUAL
-    if found.test == Method.COPIES:
+    if found.test == SignificanceTest.COPIES:
         return Verdict.UNTESTED
     if p_adjusted is not None and p_adjusted < alpha:
         return direction_of(found.difference, better)

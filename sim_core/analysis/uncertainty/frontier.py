@@ -90,7 +90,8 @@ def price_interval(
     from scipy.special import stdtrit
 
     samples = [after - before] if is_paired else [after, before]
-    if (n := min(each.shape[1] for each in samples)) < 2:
+    n = min(each.shape[1] for each in samples)
+    if n < 2:
         return None
     scales = np.array([[scale_of(after[k], before[k])] for k in (0, 1)])
     cost, gain = (after / scales).mean(axis=1) - (before / scales).mean(axis=1)

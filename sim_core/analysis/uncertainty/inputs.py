@@ -63,9 +63,8 @@ class Inputs:
                 float(((basis.T @ centred) ** 2).sum() / (centred**2).sum()),
                 basis.shape[1],
             )
-            found[key] = max(
-                0.0, 1 - (1 - explained) * (n - 1) / max(n - k, 1)
-            )  # less what luck fits
+            # This is the adjusted R², since k columns would fit some of the variance by luck alone.
+            found[key] = max(0.0, 1 - (1 - explained) * (n - 1) / max(n - k, 1))
         return _largest_first(found)
 
     def information(self, metric: str, scores: Values) -> Information:

@@ -49,7 +49,8 @@ def margin_of(values: Values, alpha: float) -> float | None:
     """Return the half-width of the t interval of a mean; None for a single value."""
     from scipy.special import stdtrit
 
-    if (n := len(values)) < 2:
+    n = len(values)
+    if n < 2:
         return None
     scale = scale_of(values)
     return (
@@ -73,7 +74,8 @@ def two_sources(draws: Sequence[Values]) -> tuple[float, float] | None:
 
     That is a one-way analysis of variance. None if no two draws have two runs.
     """
-    if len(draws := [runs for runs in draws if len(runs) > 1]) < 2:
+    draws = [runs for runs in draws if len(runs) > 1]
+    if len(draws) < 2:
         return None
     within = float(np.mean([runs.var(ddof=1) for runs in draws]))
     between = float(np.var([runs.mean() for runs in draws], ddof=1))
@@ -112,7 +114,8 @@ def percentile_of(
     lows, highs = ordered[below <= alpha / 2], ordered[below >= 1 - alpha / 2]
     ends = (float(lows[-1]) if len(lows) else None), (float(highs[0]) if len(highs) else None)
     place = level / 100 * (n - 1)
-    if np.isinf(near := ordered[[math.floor(place), math.ceil(place)]]).any():
+    near = ordered[[math.floor(place), math.ceil(place)]]
+    if np.isinf(near).any():
         return float(near[np.isinf(near)][0]), *ends
     return float(near[0] + place % 1 * (near[1] - near[0])), *ends
 

@@ -14,6 +14,7 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables
 from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last_rows
 from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours, drawable
+from quorumlab.sim_core.findings.prose import span_of
 
 MAX_POINTS, MAX_RUNS, MAX_AGENTS, MAX_VARIABLES = 12, 20, 100_000, 8
 """Runs and agents are those of a point."""
@@ -38,10 +39,10 @@ def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt
     points = {label: pa.concat_tables(read) for label, read in runs.items() if read}
     if not points:
         return {}
-    low, *_, high = sorted([len(runs[label]) for label in points] * 2)
-    n = f"{low} to {high} runs" if low < high else f"{low} run{'s' * (low > 1)}"
-    few = f"; the first {len(runs)} of {len(labels)} points" * (len(runs) < len(labels))
-    note = f"at the end of {n} of each point{few}"
+    n_runs = span_of((len(runs[label]) for label in points), "run")
+    note = f"at the end of {n_runs} of each point"
+    if len(runs) < len(labels):
+        note += f"; the first {len(runs)} of {len(labels)} points"
     charts = {"agents": _distributions(points, numbers, Colours(labels), note)}
     charts |= {f"agents_{name}": _shares(points, name, note) for name in texts[:MAX_VARIABLES]}
     return {name: chart for name, chart in charts.items() if chart is not None}
@@ -86,12 +87,15 @@ def _shares(points: Mapping[str, pa.Table], name: str, note: str) -> alt.TopLeve
     parts = (pd.DataFrame({"label": x, "value": groups_in(own[name])}) for x, own in points.items())
     agents = pd.concat(parts, ignore_index=True).dropna()
     counts = agents["value"].value_counts()
-    named = sorted(counts.index[: len(PALETTE) - (len(counts) > len(PALETTE))])
+    n_named = len(PALETTE)
+    if len(counts) > len(PALETTE):
+        n_named -= 1  # "(others)" needs a colour too
+    named = sorted(counts.index[:n_named])
     if len(counts) < 2 or counts[named].sum() < len(agents) / 2:
         return None
     agents["value"] = agents["value"].where(agents["value"].isin(named), "(others)")
     shares = agents.groupby("label")["value"].value_counts(normalize=True).reset_index(name="share")
-    values = [*named, *["(others)"] * (len(counts) > len(named))]
+    values = [*named, "(others)"] if len(counts) > len(named) else named
     legend = alt.Legend(title=None, columns=4, symbolType="stroke", symbolStrokeWidth=10)
     chart: alt.Chart = alt.Chart(shares).mark_bar(size=16).encode(
         _row(points),

@@ -49,9 +49,12 @@ def _kinds(views: Views) -> Iterator[str]:
     is_small = len(sizes) <= 2 and math.prod(sizes) < 2 * len(views.layout.labels)
     has_curves = is_small and has_axis and max(sizes[1:], default=0) <= MAX_CURVES
     has_map = is_small and len(sizes) == 2 and max(sizes) <= MAX_LEVELS and views.layout.is_grid
-    yield from ["over"] * has_curves + ["map"] * has_map or ["factors"] * (
-        has_axis or len(sizes) > 1
-    )
+    if has_curves:
+        yield "over"
+    if has_map:
+        yield "map"
+    if not (has_curves or has_map) and (has_axis or len(sizes) > 1):
+        yield "factors"
 
 
 def named_chart(views: Views, name: str) -> alt.TopLevelMixin:
@@ -100,4 +103,4 @@ def line_through(sweep: Sweep, preferred: str = "") -> Line:
         f"{f.name} {f.text(f.values[cell])}" for f in layout.factors if f is not factor
     )
     styles = {"color": colours["color"], "strokeDash": colours["dash"]}
-    return Line(names, styles, f"; at {others}" * bool(others))
+    return Line(names, styles, f"; at {others}" if others else "")

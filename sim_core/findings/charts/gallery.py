@@ -10,9 +10,9 @@ import numpy as np
 import pandas as pd
 from altair.utils.schemapi import debug_mode
 
+from quorumlab.sim_core.analysis.comparison.comparison import by_p_value
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.interventions import change_steps
@@ -130,7 +130,8 @@ def sections(
         }
         yield "Over steps", {name: chart for name, chart in curves.items() if chart}
 
-    if changes := change_steps(finished):
+    changes = change_steps(finished)
+    if changes:
         line = line_through(sweep, "intervention.") if sweep and sweep.layout.is_grid else None
         labels = line.names if line else _labels_to_plot(points, report)
         runs = [record for record in finished if record.label in labels]
@@ -214,7 +215,8 @@ def _of_points(
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
-    if (found := report.tradeoff) is not None:
+    found = report.tradeoff
+    if found is not None:
         charts = {"tradeoff": plane(found, meanings, colours)}
         if found.chances:
             charts["chance_by_price"] = chances_by_price(found, meanings, colours)
@@ -224,9 +226,8 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
         for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
             own = [each for each in influences if each.metric == metric]
             charts[f"inputs_{metric}"] = shares_of_variance(own, colours)
-        for worth in [each for each in report.uncertainty.information if each.perfect][
-            :MAX_METRICS
-        ]:
+        valuable = [each for each in report.uncertainty.information if each.perfect]
+        for worth in valuable[:MAX_METRICS]:
             charts[f"information_{worth.metric}"] = value_of_information(
                 worth, meanings.of(worth.metric)
             )
@@ -305,7 +306,9 @@ def step_curves(
     band = base.mark_area(opacity=min(0.18, 0.6 / len(labels)), stroke=None)
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
-    notes = span_notes(max(curve.width for curve in curves.values())) + [CARRIED] * is_carried
+    notes = span_notes(max(curve.width for curve in curves.values()))
+    if is_carried:
+        notes.append(CARRIED)
     layers = [band, line]
     if changes:
         marked = changes if len(changes) <= MAX_CURVES else [changes[0], changes[-1]]

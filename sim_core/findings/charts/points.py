@@ -9,9 +9,10 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.comparison.comparison import Comparison, most_significant
 from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows, short_verdict
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
@@ -112,9 +113,8 @@ def intervals(
     kind, what = ("range", "draws") if has_draws else ("interval", "runs")
     single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
     notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
-    notes += [f"{len(labels)} of {len(every)} points, from the lowest to the highest"] * (
-        len(labels) < len(every)
-    )
+    if len(labels) < len(every):
+        notes.append(f"{len(labels)} of {len(every)} points, from the lowest to the highest")
     columns = math.ceil(len(metrics) / math.ceil(len(metrics) / 5))
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=columns)
@@ -165,15 +165,11 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
         marker,
         base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),  # type: ignore[no-untyped-call]
     ]
-    is_part = len(comparisons) > _most_points(colours)
-    few = [f"the clearest {len(table)} of {len(comparisons):,} differences"] * is_part
-    name = alt.Title(
-        metric.title,
-        subtitle=[
-            f"95 % {'range' if first.spread else 'interval'}; shaded: too small to matter",
-            *few,
-        ],
-    )
+    kind = "range" if first.spread else "interval"
+    notes = [f"95 % {kind}; shaded: too small to matter"]
+    if len(comparisons) > _most_points(colours):
+        notes.append(f"the clearest {len(table)} of {len(comparisons):,} differences")
+    name = alt.Title(metric.title, subtitle=notes)
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
 
 

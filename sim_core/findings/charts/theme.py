@@ -257,7 +257,8 @@ def _with_plain_rows(chart: Any) -> Any:
     if isinstance(chart, alt.FacetChart):
         chart.spec = _with_plain_rows(chart.spec)
     for kind in ("layer", "concat", "hconcat", "vconcat"):
-        if isinstance(parts := getattr(chart, kind, None), list):
+        parts = getattr(chart, kind, None)
+        if isinstance(parts, list):
             chart[kind] = list(map(_with_plain_rows, parts))
     return chart
 

@@ -146,7 +146,8 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
     is_continuous = is_finite and len(texts) > MAX_IN_KEY
     stride = math.ceil(len(texts) / MAX_TICKS)
     is_long = not factor.is_number and sum(map(len, texts)) > 40
-    axis = {"ticks": False, "domain": False, "labelAngle": -40 * is_long, "values": texts[::stride]}
+    angle = -40 if is_long else 0
+    axis = {"ticks": False, "domain": False, "labelAngle": angle, "values": texts[::stride]}
     axis |= {
         "labelOverlap": "greedy" if factor.is_number else False,
         "labelSeparation": 3,

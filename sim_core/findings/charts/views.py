@@ -126,7 +126,8 @@ class Views:
             partners[weaker] = stronger
         specs = [self.specification(View(metric, "scatter", k, partners.get(k))) for k in axes]
         title, *_ = (spec.pop("title") for spec in specs)
-        if len(self.layout.labels) > (most := MAX_DOTS // len(axes)):
+        most = MAX_DOTS // len(axes)
+        if len(self.layout.labels) > most:
             title["subtitle"].append(f"{most:,} of the {len(self.layout.labels):,} dots are drawn")
         panels = [layered(spec | {"width": 200, "height": 180}) for spec in specs]
         return alt.ConcatChart(data=self.table(metric, most), concat=panels, columns=3, title=title)
@@ -177,7 +178,7 @@ class Views:
     def for_page(self) -> Spec | None:
         """Return all that a page needs to draw any view; None if the points are too many."""
         n_cells = len(self._cells["label"])
-        n_columns = 5 + len(self._factors) * (not self.layout.is_grid)
+        n_columns = 5 if self.layout.is_grid else 5 + len(self._factors)
         room = (MAX_VALUES - n_cells * len(self._cells)) // (n_columns * n_cells + MAX_DOTS)
         if room < 1:
             return None
@@ -229,9 +230,8 @@ class Views:
             middles = pd.Series(codes).groupby(bins).transform("median").astype(int)
             columns[f"c{k}"], columns[f"t{k}"] = codes.tolist(), [texts[code] for code in codes]
             title = view_parts.title_of(factor)
-            columns[f"p{k}"] = [
-                f"{title} {texts[c]}" * bool(self._factors[k]["panel"]) for c in codes
-            ]
+            has_panels = bool(self._factors[k]["panel"])
+            columns[f"p{k}"] = [f"{title} {texts[c]}" if has_panels else "" for c in codes]
             columns[f"f{k}"], columns[f"b{k}"] = (
                 [values[c] for c in own] for own in (codes, middles)
             )
@@ -258,9 +258,8 @@ class Views:
             (table["high"] - table["low"]).dropna(),
             table["mean"].max() - table["mean"].min(),
         )
-        if (
-            len(self._factors) > 1 and len(width) and width.median() > span / 2
-        ):  # they would hide the curves
+        # Bands as wide as this would hide the curves.
+        if len(self._factors) > 1 and len(width) and width.median() > span / 2:
             table = table.assign(low=np.nan, high=np.nan)
             notes["curves"] = f"means, whose 95 % intervals are about ± {plain(width.median() / 2)}"
             notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
@@ -280,6 +279,8 @@ class Views:
         if not self.layout.is_grid:
             columns |= self._effects(name, columns["mean"])
         size = " to ".join(map(str, sorted({min(sizes[sizes > 0], default=0), sizes.max()})))
+        if any(columns["lost"]):
+            size += "; ×: values are missing"
         return {
             "name": printable(name),
             "title": label.title,
@@ -292,7 +293,7 @@ class Views:
             "runs_opacity": 0.8 if is_split else 0.4,
             "mean_opacity": 0.35 if is_split else 1,
             "notes": notes,
-            "size": f"runs per point: {size}" + "; ×: values are missing" * any(columns["lost"]),
+            "size": f"runs per point: {size}",
             "tooltip": [
                 in_tooltip("mean", f"mean {name}", type="quantitative", format=",.6~g"),
                 in_tooltip("n", "number of runs"),

@@ -32,9 +32,9 @@ def sweep_of(
 ) -> Sweep | None:
     """Return how metrics depend on the factors, in the order of `columns`."""
     columns = [column for column in columns if column.finite]
-    if not any(column.outcome for column in columns) or not (
-        layout.is_grid or find_spec("sklearn")
-    ):  # it is part of `quorumlab[all]`
+    if not any(column.outcome for column in columns):
+        return None
+    if not layout.is_grid and not find_spec("sklearn"):  # scikit-learn is part of `quorumlab[all]`
         return None
     grid, responses, skipped = Grid(layout), list[Response](), []
     for column in columns:

@@ -78,7 +78,8 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
             f"and sooner where {partner.name} is {partner.text(first.level)} ({_stretch(factor, first.stretch)}) "
             f"than where it is {partner.text(last.level)} ({_stretch(factor, last.stretch)})"
         )
-    if (most := claim.strongest) is not None:
+    most = claim.strongest
+    if most is not None:
         partner, span = _factor(layout, most.factor), " to ".join(distinct([most.start, most.end]))
         parts.append(f"and most where {partner.name} is {partner.text(most.level)} ({span})")
     return ", ".join(parts)
@@ -132,8 +133,9 @@ def _stretch(factor: Factor, stretch: Stretch) -> str:
 def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
     factor, partner = _factor(layout, claim.factor), _factor(layout, claim.partner)
     (low, first), (high, last) = claim.first, claim.last
+    side = "higher" if last > first else "lower"
     return (
-        f"{claim.shape} at a {'higher' if last > first else 'lower'} {factor.name} as {partner.name} rises "
+        f"{claim.shape} at a {side} {factor.name} as {partner.name} rises "
         f"(at {factor.text(first)} where {partner.name} is {partner.text(low)}, "
         f"and at {factor.text(last)} where it is {partner.text(high)})"
     )

@@ -64,7 +64,8 @@ class Estimates:
         upper = float(1 / (gram**2).sum())
         if not isinstance(self.freedom, float):
             return upper, float(1 / ((noise**2).sum(axis=1) ** 2 / self.freedom).sum())
-        if (room := self.freedom - upper) > 1e-6:
+        room = self.freedom - upper
+        if room > 1e-6:
             most = min(len(self.values), max(upper, ((self.freedom + 1) * upper - 2) / room))
             upper = 1 / (CAUTIOUS / upper + (1 - CAUTIOUS) / most)
         return upper, upper * self.freedom

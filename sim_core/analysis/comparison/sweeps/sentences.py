@@ -53,11 +53,13 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
     else:
         found, clauses = Description({}, None), _of_sample(layout, response)
     parts = list(clauses.values())[:MAX_CLAUSES]
-    if rest := list(clauses)[MAX_CLAUSES:]:
+    rest = list(clauses)[MAX_CLAUSES:]
+    if rest:
         parts.append(f"depends less on {some(rest)}")
     if found.extreme is not None:
         parts.append(clause_of_extreme(layout, found.extreme))
-    if pairs := [pair for pair in pairs if pair.share >= NOTABLE or not parts]:
+    pairs = [pair for pair in pairs if pair.share >= NOTABLE or not parts]
+    if pairs:
         parts.append(_on_pairs(layout, pairs, is_first=not parts))
     parts += _on_other_factors(response) if parts else [_without_effects(response)]
     text = f"{as_subject(response.column.words)}{when} {'; '.join(parts)}"
@@ -99,8 +101,10 @@ def _on_pairs(layout: Layout, pairs: Sequence[FactorEffect], *, is_first: bool) 
     text = f"depends on {both} together" if is_first else f"{both} interact"
     if not layout.is_grid:
         text += f" ({percent(round(pairs[0].share, 2))})"
-    if n_more := len(pairs) - 1:
-        text += f", and {n_more} more {'pair' if n_more == 1 else 'pairs'}"
+    n_more = len(pairs) - 1
+    if n_more:
+        noun = "pair" if n_more == 1 else "pairs"
+        text += f", and {n_more} more {noun}"
     return text
 
 
@@ -134,7 +138,7 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
     """Return a sentence on any single effect."""
     layout, names = sweep.layout, " and ".join(effect.factors)
     if len(effect.factors) == 2:
-        return f"{names} {'interact' if effect.is_shown else 'have no clear interaction'}"
+        return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
         return f"{names} has {_absence([effect])} on average"
     response = next(r for r in (*sweep.responses, *sweep.further) if r.metric == effect.metric)
@@ -163,8 +167,10 @@ def on_groups(sweep: Sweep, response: Response) -> str:
     if not (layout.is_grid and factor.is_number) or len(finite) < len(set(layout.labels)):
         return text
     for side, none in (("up to", factor.levels), ("from", factor.levels[::-1])):
-        if n := next(place for place, level in enumerate(none) if level in above):
-            where = f"{side if n > 1 else 'at'} {factor.name} {factor.text(none[n - 1])}"
+        n = next(place for place, level in enumerate(none) if level in above)
+        if n:
+            preposition = side if n > 1 else "at"
+            where = f"{preposition} {factor.name} {factor.text(none[n - 1])}"
             return f"{text}. No run exceeds {cut:,.12g} {where}"
     return text
 
@@ -173,24 +179,28 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
     """Name or count the metrics that get no sentence of their own."""
     copies = [response for response in untold if response.repeats]
     untold = [response for response in untold if not response.repeats]
-    if found := [response for response in untold if response.has_finding]:
+    found = [response for response in untold if response.has_finding]
+    if found:
         factors = dict.fromkeys(name for r in found for e in r.shown for name in e.factors)
         names = some([response.metric for response in found])
         verb = "depends" if len(found) == 1 else "depend"
-        yield f"{names} also {verb} on {' or '.join(factors) if 0 < len(factors) < 4 else 'the factors'}"
+        causes = " or ".join(factors) if 0 < len(factors) < 4 else "the factors"
+        yield f"{names} also {verb} on {causes}"
     groups: dict[str, list[str]] = {}
     for each in (r for r in untold if not r.has_finding and r.constant is None):
         groups.setdefault(_absence(each.effects), []).append(each.metric)
     if groups:
         yield "; ".join(f"{words} on {some(names)}" for words, names in groups.items())
     said = [each for each in copies if not each.column.is_derived]
-    if echoes := [each.metric for each in said if each.repeats == SETTING]:
-        yield f"{some(echoes)} only {'repeats a setting' if len(echoes) == 1 else 'repeat settings'}"
-    if equal := [
-        f"{each.metric} equals {each.repeats}" for each in said if each.repeats != SETTING
-    ]:
+    echoes = [each.metric for each in said if each.repeats == SETTING]
+    if echoes:
+        predicate = "repeats a setting" if len(echoes) == 1 else "repeat settings"
+        yield f"{some(echoes)} only {predicate}"
+    equal = [f"{each.metric} equals {each.repeats}" for each in said if each.repeats != SETTING]
+    if equal:
         yield "; ".join(equal[:2])
-    if fixed := [r for r in untold if r.constant is not None and not r.has_finding]:
+    fixed = [r for r in untold if r.constant is not None and not r.has_finding]
+    if fixed:
         yield f"the same in all runs: {some(list(map(_constant, fixed)))}"
     if sweep.not_analysed:
         yield f"not analysed: {some(sweep.not_analysed)}. To ask for one, run compare with --metric"
@@ -220,7 +230,9 @@ def on_fit(response: Response) -> Iterator[str]:
     if response.fit is not None:
         fit = percent(round(max(0.0, response.fit), 2))
         text = f"A regression explains {fit} of the variance between the points' {response.metric} (cross-validated)."
-        yield text + " More samples or replicates may show more." * (response.fit < POOR_FIT)
+        if response.fit < POOR_FIT:
+            text += " More samples or replicates may show more."
+        yield text
 
 
 def on_gaps(sweep: Sweep) -> Iterator[str]:
@@ -228,37 +240,48 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     layout, column = sweep.layout, sweep.lead.column
     n_runs = sum(map(len, column.points.values()))
     lost = {label: own.n_lost for label, own in column.points.items()}
-    if n_lost := sum(lost.values()):
+    n_lost = sum(lost.values())
+    if n_lost:
         where = _where(layout, [bool(lost[label]) for label in layout.labels])
         yield f"{n_lost:,} of {n_runs:,} runs failed, {where}. The answer is about the others"
-    if any(late := [not column.points[label] for label in layout.labels]):
+    late = [not column.points[label] for label in layout.labels]
+    if any(late):
         yield f"there are no results yet {_where(layout, late)}"
     sizes = [len(column.finite.get(label, ())) for label in layout.labels]
     if layout.is_grid and 0 < sizes.count(1) < sum(size > 1 for size in sizes):
         where = _where(layout, [size == 1 for size in sizes])
         yield f"only one run has a result {where}. The table shows it, but the findings leave it out"
-    if n := layout.n_holes:
-        yield f"{n:,} of the {n + len(layout.labels):,} combinations {'was' if n == 1 else 'were'} not run"
+    n = layout.n_holes
+    if n:
+        verb = "was" if n == 1 else "were"
+        yield f"{n:,} of the {n + len(layout.labels):,} combinations {verb} not run"
 
 
 def on_undefined(layout: Layout, response: Response) -> str:
     """Say which finished runs have no finite value of a metric, if any."""
     lacking, n_finite = response.n_undefined, sum(map(len, response.column.finite.values()))
-    if not (n := sum(lacking.values())):
+    n = sum(lacking.values())
+    if not n:
         return ""
     where = _where(layout, [bool(lacking[label]) for label in layout.labels])
-    return f"{n:,} of {n + n_finite:,} runs {'has' if n == 1 else 'have'} no finite value, {where}"
+    verb = "has" if n == 1 else "have"
+    return f"{n:,} of {n + n_finite:,} runs {verb} no finite value, {where}"
 
 
 def _where(layout: Layout, is_affected: Sequence[bool]) -> str:
     """Say what some cells have in common."""
     cells = np.flatnonzero(is_affected)
-    if (n := len({layout.labels[cell] for cell in cells})) == 1:
-        return f"at {layout.settings(cells[0]) if len(cells) == 1 else layout.labels[cells[0]]}"
+    n = len({layout.labels[cell] for cell in cells})
+    if n == 1:
+        point = layout.settings(cells[0]) if len(cells) == 1 else layout.labels[cells[0]]
+        return f"at {point}"
     columns = zip(layout.factors, layout.codes[cells].T, strict=True)
-    most = 0.75 if layout.is_grid else min(0.75, (0.01 / n) ** (1 / (n - 1)))  # no accident
+    # Scattered points share a range only if chance would rarely put all n of them so close together.
+    most = 0.75 if layout.is_grid else min(0.75, (0.01 / n) ** (1 / (n - 1)))
     common = [text for f, codes in columns if (text := _range(f, sorted(set(codes)), most))]
-    return f"at {n:,} points" + f" with {', '.join(common)}" * bool(common)
+    if not common:
+        return f"at {n:,} points"
+    return f"at {n:,} points with {', '.join(common)}"
 
 
 def _range(factor: Factor, codes: Sequence[int], most: float) -> str:

@@ -76,13 +76,9 @@ def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) 
         has_dip = later[down].min() <= earlier[up].max()
         upright = means if has_peak else -means
         is_wave = min(upright[0], upright[-1]) - upright.min() > SECOND_TURN * np.ptp(means)
-        return (
-            Shape.DIFFERS
-            if has_peak == has_dip or is_wave
-            else Shape.PEAKS
-            if has_peak
-            else Shape.DIPS
-        )
+        if has_peak == has_dip or is_wave:
+            return Shape.DIFFERS
+        return Shape.PEAKS if has_peak else Shape.DIPS
     if not down.any() and _rises(means):
         return Shape.RISES
     return Shape.FALLS if not up.any() and _rises(-means) else Shape.DIFFERS

@@ -94,9 +94,8 @@ def description_of(sweep: Sweep, response: Response) -> Description:
     turns = [claim.shape for claim in every if isinstance(claim, MovingTurn)]
     # The mean curve of such a factor has a turn, but not all its slices have it there.
     vague = [c.factor for c in every if isinstance(c, CurveClaim) and c.is_average]
-    turns += [
-        s for name in vague if (s := response.effects[sweep.layout.axis(name)].shape) in TURNS
-    ]
+    mean_shapes = [response.effects[sweep.layout.axis(name)].shape for name in vague]
+    turns += [shape for shape in mean_shapes if shape in TURNS]
     return Description(claims, _extreme_of(response.surface, turns[0]) if turns else None)
 
 
@@ -166,7 +165,8 @@ class _Describer:
         found: list[FactorClaim] = []
         # If all partners together give too many shapes, the strongest alone may tell the story.
         for partners in filter(None, dict.fromkeys([(*self._partners,), (*self._partners[:1],)])):
-            if found := self._by_slices(partners, has_own=has_own):
+            found = self._by_slices(partners, has_own=has_own)
+            if found:
                 return found
         if has_own:
             shape = without_doubtful_turn(whole, self._own.unconfirmed or self._own.shape)
@@ -175,7 +175,8 @@ class _Describer:
 
     def _sliced(self, partners: Sequence[int]) -> dict[Place, Curve]:
         """Return the curve at each combination of some factors. It is empty if they are too many."""
-        if (key := tuple(partners)) not in self._slices:
+        key = tuple(partners)
+        if key not in self._slices:
             codes = self._surface.codes[:, key]
             places = np.unique(codes, axis=0) if partners else codes[:1]
             curves = {
@@ -352,7 +353,8 @@ class _Describer:
             if is_sole and (found := thresholds_of(factor.name, curves, claim.shape)):
                 kept = [each for each in claim.stretches if each.part in FLAT_PARTS]
                 return replace(claim, thresholds=found, stretches=tuple(kept))
-            if strongest := strongest_of(factor.name, curves, ends, self._alpha):
+            strongest = strongest_of(factor.name, curves, ends, self._alpha)
+            if strongest:
                 return replace(claim, strongest=strongest)
         return claim
 

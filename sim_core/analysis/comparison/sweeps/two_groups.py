@@ -77,9 +77,10 @@ def _gap(cell: int, values: Values, runs: Values, step: float) -> _Gap | None:
     n_between = ((low + near < runs) & (runs < high - near)).sum()
     # One or two runs may be outliers, or the end of a long tail, which has no valley before it.
     is_few = min(k, n - k) < FEWEST_IN_GROUP
+    least_gap = max(3 * step, CLEAN * np.ptp(values)) if is_few else 3 * step
     if (
         k * (n - k) / n**2 * apart**2 < SEPARATED * values.var()
-        or high - low < max(3 * step, is_few * CLEAN * np.ptp(values))
+        or high - low < least_gap
         or n_smaller < max(FEWEST_IN_GROUP, COMMON * len(runs))
         or (is_few and (n_smaller < n_between or apart < 2 * WIDE * (runs[-1] - runs[0])))
     ):

@@ -13,7 +13,7 @@ from statsmodels.stats.weightstats import CompareMeans, DescrStatsW
 
 from quorumlab.sim_core.analysis.comparison.differences import (
     Difference,
-    Method,
+    SignificanceTest,
     difference_of,
     holm,
     replicates_needed,
@@ -114,7 +114,7 @@ def test_paired_difference_equals_that_of_scipy() -> None:
     found = paired_difference(a, b, alpha=0.01)
     theirs = stats.ttest_rel(a, b)
     interval = theirs.confidence_interval(0.99)
-    assert found.test == Method.PAIRED_T
+    assert found.test == SignificanceTest.PAIRED_T
     assert (found.p, found.difference) == pytest.approx((theirs.pvalue, (a - b).mean()))
     assert (found.ci_low, found.ci_high) == pytest.approx((interval.low, interval.high))
     d_z = (a - b).mean() / (a - b).std(ddof=1)
@@ -163,28 +163,28 @@ def test_variance_saved_is_the_share_that_pairing_removes() -> None:
 def test_equal_values_are_equal() -> None:
     same = np.array([0.1, 0.3, 0.2])
     found = paired_difference(same, same)
-    assert (found.test, found.difference, found.p) == (Method.EQUAL, 0.0, 1.0)
+    assert (found.test, found.difference, found.p) == (SignificanceTest.EQUAL, 0.0, 1.0)
     assert verdict_of(found, 1.0, None, Direction.HIGHER, 0.05) == Verdict.EQUAL
-    assert unpaired_difference(np.full(4, 3.0), np.full(5, 3.0)).test == Method.EQUAL
+    assert unpaired_difference(np.full(4, 3.0), np.full(5, 3.0)).test == SignificanceTest.EQUAL
 
 
 def test_constant_differences_are_tested_by_their_sign() -> None:
     base = np.array([0.1, 0.3, 0.2, 0.7, 0.6, 0.4])
     found = paired_difference(base + 0.1, base)
-    assert (found.test, found.p) == (Method.SIGN, stats.binomtest(6, 6).pvalue)
+    assert (found.test, found.p) == (SignificanceTest.SIGN, stats.binomtest(6, 6).pvalue)
     assert (found.ci_low, found.effect_size) == (None, None)
     assert unpaired_difference(np.full(3, 2.0), np.full(4, 1.0)).p is None
 
 
 def test_samples_of_which_one_hardly_varies_are_compared_without_a_warning() -> None:
     found = unpaired_difference(np.array([0.1 + 0.2, 0.3, 0.3]), np.array([0.1, 0.4, 0.2]))
-    assert found.test == Method.WELCH
+    assert found.test == SignificanceTest.WELCH
     assert 0 < found.p < 1
 
 
 def test_one_value_or_none_has_no_p_value() -> None:
     one = paired_difference(np.array([2.0]), np.array([1.5]))
-    assert (one.test, one.difference, one.p) == (Method.NONE, 0.5, None)
+    assert (one.test, one.difference, one.p) == (SignificanceTest.NONE, 0.5, None)
     assert verdict_of(one, None, 0.1, Direction.HIGHER, 0.05) == Verdict.TOO_FEW
     none = paired_difference(np.array([]), np.array([]))
     assert verdict_of(none, None, 0.1, Direction.HIGHER, 0.05) == Verdict.UNDEFINED

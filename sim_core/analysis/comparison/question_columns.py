@@ -1,0 +1,153 @@
+"""Make the `Column` of each metric that a question is about."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
+from quorumlab.sim_core.analysis.comparison.cautions import (
+    resource_cautions,
+)
+from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.pairing import (
+    EndedRuns,
+    Key,
+    RunValues,
+    values_by_point,
+)
+from quorumlab.sim_core.analysis.courses import Course
+from quorumlab.sim_core.analysis.intervals import (
+    is_binary_metric,
+)
+from quorumlab.sim_core.analysis.measurements import (
+    PEAK,
+    is_measured,
+    per_measurement,
+    resources_behind,
+    shared_measurements,
+)
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
+from quorumlab.sim_core.analysis.run_warnings import are_copies
+from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
+from quorumlab.sim_core.metrics.names import RESOURCES
+from quorumlab.sim_core.metrics.outcomes import Outcome
+from quorumlab.sim_core.runs.records.stored import LAST_COLLECTED
+from quorumlab.sim_core.text.messages import expect_known
+
+
+def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[str], list[str]]:
+    """Return the metrics that are asked for, by default the main ones, and the outcomes to add to them.
+
+    Raises:
+        UserError: a metric is unknown.
+    """
+    known, meanings = metric_names(records), meanings_of(records)
+    asked = directed(question.metrics)
+    raced = directed([question.race.metric] if question.race and known else [])
+    expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
+    priced = _priced(question.tradeoff, meanings)
+    expect_known("metric", priced, known, "comparison.tradeoff")
+    metrics = list(dict.fromkeys([*(asked or raced or meanings.main(known)), *priced]))
+    outcomes = meanings.told(known) if meanings.outcomes else []
+    return metrics, [name for name in outcomes if name not in metrics]
+
+
+def columns_of(
+    records: Sequence[RunRecord], labels: Sequence[str], question: Question, metrics: Sequence[str]
+) -> Iterator[Column]:
+    """Yield a column for each metric, with the runs of the points that have these labels."""
+    if not metrics:
+        return
+    meanings, differ = meanings_of(records), replicates_differ(records)
+    asked, raced = (
+        directed(question.metrics),
+        directed([question.race.metric] if question.race else []),
+    )
+    # Results that differ for one seed, such as timings, do not show that the seed has an effect.
+    has_chance = differ and all(r.details.get("reproducible") is not False for r in records)
+    is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
+    are_identical = are_copies(records)
+    priced = _priced(question.tradeoff, meanings)
+    # What the user has named or described counts in full, however late it comes.
+    places = {
+        each.name: 0
+        if each.name in meanings.declared or meanings.is_asked_for(each.name)
+        else place
+        for place, each in enumerate(meanings.outcomes)
+        if not each.is_minor
+    }
+    ended = EndedRuns(records, labels)
+    with_courses = [r for r in records if r.courses and r.state == "finished"]
+    for metric in metrics:
+        meaning = meanings.of(metric)
+        better = asked.get(metric) or raced.get(metric) or priced.get(metric)
+        meaning = meaning._replace(better=better or meaning.better)
+        units, measured = per_measurement(records, metric), is_measured(records, metric)
+        shared = shared_measurements(records, metric)
+        points = (
+            ended.values(metric) if units is records else values_by_point(units, labels, metric)
+        )
+        is_binary = is_binary_metric(units, metric) and not (are_identical and _differ(points))
+        courses: dict[str, dict[Key, Course]] = {}
+        for r in with_courses:
+            if metric in r.courses:
+                courses.setdefault(r.label, {})[r.pairing] = r.courses[metric]
+        yield Column(
+            metric,
+            meaning,
+            points,
+            question.alpha,
+            is_binary=is_binary and not is_exact,
+            has_chance=has_chance,
+            is_exact=is_exact and metric not in RESOURCES and not measured,
+            are_copies=are_identical and not (is_exact or metric in RESOURCES or measured),
+            cautions=tuple(resource_cautions(records, metric)),
+            courses=courses,
+            outcome=meanings.outcome(metric) if meanings.outcomes else Outcome(metric, metric),
+            place=places.get(metric) if meanings.outcomes else 0,
+            n_folds=question.n_folds,
+            expects_all_seeds=question.expects_all_seeds,
+            is_measured=measured,
+            batch_sizes={label: sum(map(len, own)) / len(own) for label, own in shared.items()},
+            timed_by=_timed_by(records, metric) if measured else {},
+            last_collected=_last_collected(records, labels, metric),
+        )
+
+
+def _differ(points: Mapping[str, RunValues]) -> bool:
+    """Return whether the runs have more than one outcome. Being lost and being undefined are two."""
+    values = np.concatenate([own.array[~own.is_lost] for own in points.values()])
+    return len(np.unique(values)) + any(own.n_lost for own in points.values()) > 1
+
+
+def _last_collected(
+    records: Sequence[RunRecord], labels: Sequence[str], metric: str
+) -> Mapping[str, RunValues]:
+    if not any(metric in r.details.get(LAST_COLLECTED, ()) for r in records):
+        return {}
+    earlier = with_metrics(records, lambda run: run.details.get(LAST_COLLECTED, {}))
+    return values_by_point(earlier, labels, metric)
+
+
+def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, Hashable]]:
+    found: dict[str, dict[Key, Hashable]] = {}
+    for r in records if resources_behind(records, metric) - {PEAK} else ():
+        if r.state == "finished":
+            found.setdefault(r.label, {})[r.pairing] = r.timed_by
+    return found
+
+
+def _priced(tradeoff: TradeOffConfig | None, meanings: Meanings) -> dict[str, Direction]:
+    """Return the cost and the effect of a trade-off with their directions."""
+    named = directed([tradeoff.cost, tradeoff.effect] if tradeoff else [])
+    found = {}
+    for (name, given), usual in zip(
+        named.items(), (Direction.LOWER, Direction.HIGHER), strict=False
+    ):
+        declared = meanings.of(name).better
+        found[name] = given or (usual if declared == Direction.NEITHER else declared)
+    return found

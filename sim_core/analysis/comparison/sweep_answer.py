@@ -1,0 +1,127 @@
+"""The answer of a sweep."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from quorumlab.sim_core.analysis.comparison.cautions import FEW_RUNS
+from quorumlab.sim_core.analysis.comparison.claims import (
+    Caution,
+    Claim,
+)
+from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.statements import (
+    Answer,
+    Statement,
+    of_ranking,
+    of_tradeoff,
+    on_last_values,
+    said_once,
+    stated,
+)
+from quorumlab.sim_core.analysis.comparison.sweeps import sentences
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import FEW_SEEDS, Response, Sweep
+
+BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
+MAX_RESPONSES, ROOM = 8, 900
+"""The outcomes of a sweep that get a sentence, and the characters after which no further one does."""
+ROOM_FOR_DETAILS = 400
+"""After so many characters, sentences are brief."""
+
+
+def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Answer:
+    """Return what is missing, then how each outcome depends on the factors, with its best point."""
+    statements = [Statement(text) for text in sentences.on_gaps(sweep)]
+    rankings = {ranking.metric: ranking for ranking in report.rankings}
+    shown = {response.metric for response in sweep.shown}
+    found = [each for each in sweep.responses if each.has_finding and not each.repeats]
+    found.sort(key=lambda response: response.metric not in shown)
+    # "At the last step" goes into the heading, unless some outcomes are about the whole run.
+    is_mixed = any(each.column.is_derived for each in (*sweep.shown, *found))
+    told: list[Response] = []
+    is_ranked = has_groups = False
+    for response in found:
+        is_full = len(told) >= MAX_RESPONSES or sum(len(each.text) for each in statements) > ROOM
+        if is_full and response is not found[-1]:
+            break
+        told.append(response)
+        ranking, when = rankings.get(response.metric), response.column.when if is_mixed else ""
+        if response.has_sentence:
+            is_brief = sum(len(each.text) for each in statements) > ROOM_FOR_DETAILS
+            words = sentences.on_response(sweep, response, when, is_brief=is_brief)
+            statements.append(of_response(sweep, response, words, ranking if is_ranked else None))
+        if response.groups and not (has_groups and response.shown):
+            text, has_groups = sentences.on_groups(sweep, response), True
+            statements.append(Statement(text, lead=response.column.words))
+        if ranking and not is_ranked:
+            statements, is_ranked = [*statements, of_ranking(ranking)], True
+    untold = [each for each in sweep.responses if all(each is not other for other in told)]
+    statements += map(Statement, sentences.on_the_rest(sweep, untold))
+    statements += _read_too_late(each.column for each in untold if not each.has_finding)
+    statements += map(of_ranking, () if is_ranked else report.rankings[:1])
+    statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
+    factors = [sweep.layout.factors[axis].name for axis in sweep.layout.order_of_sweep]
+    names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
+    step = " at the last step" if report.is_last_step and not is_mixed else ""
+    legend = BRACKETS if sweep.layout.is_grid and any(each.shown for each in told) else ""
+    notes = tuple(filter(None, [*_notes_on_sweep(sweep), *on_last_values(report), legend]))
+    heading = f"How do the results{step} depend on {names}?"
+    return Answer(heading, (*said_once(statements), *further), notes, legend)
+
+
+def _read_too_late(columns: Iterable[Column]) -> list[Statement]:
+    """Return a caution for the first metric that seems to do nothing, but may have been reset."""
+    for column in columns:
+        for label in column.finite:
+            cautions = column.reading_cautions(label)
+            if cautions:
+                return [stated(Claim(f"{column.metric} is read at the end of the run"), cautions)]
+    return []
+
+
+def of_response(
+    sweep: Sweep, response: Response, words: str, ranking: Ranking | None = None
+) -> Statement:
+    """Return the sentence on an outcome with its cautions, and with the best point if one is ranked."""
+    cautions = [caution for effect in response.shown for caution in effect.cautions]
+    cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
+    undefined = sentences.on_undefined(sweep.layout, response)
+    if undefined:
+        cautions.insert(0, Caution(undefined))
+    claim = Claim(words)
+    if ranking is not None:
+        leader, n_more = ranking.standings[0].label, len(ranking.best) - 1
+        others = ""
+        if n_more > 1:
+            others = f", or one of {n_more:,} others"
+        elif n_more == 1:
+            others = f" or {ranking.best[-1]}"
+        claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
+        cautions += [Caution(each.gist) for each in ranking.cautions if not n_more]
+    return stated(claim, tuple(cautions), response.column.words)
+
+
+def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
+    first = sweep.lead
+    column, sizes = first.column, sorted(map(len, first.column.finite.values()))
+    yield from sentences.on_fit(first)
+    if any(response.unconfirmed for response in sweep.responses):
+        if sizes[-1] <= FEW_SEEDS:
+            yield "So few replicates can confirm little. Run five or more."
+        else:
+            yield "Unconfirmed: significant by itself, but not among all tests. More replicates can settle it."
+        return
+    if column.is_exact or column.are_copies or not sweep.layout.is_grid:
+        return
+    n = sizes[(len(sizes) - 1) // 2]
+    if n == 1:
+        yield "With one run of each point, nothing is tested. These shapes may owe something to chance."
+    elif first.groups and n <= FEW_RUNS:
+        yield f"With {n:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
+    elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
+        runs = f"{n:,} replicates" if sizes[0] == sizes[-1] else f"about {n:,} results a point"
+        yield f"An effect can hide in the noise of {runs}. Four times as many halve the noise."
+        yield from sentences.on_nearest(sweep)
