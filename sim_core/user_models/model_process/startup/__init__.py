@@ -1,1 +1,7 @@
-"""On the import path of each Python that a run starts, so that its files are noticed too."""
+"""Watch which files a Python process uses: the model's process, and each Python that a run starts.
+
+`_quorumlab_files.py` has the watch, and `_quorumlab_use.py` its rules about imports and compiled code.
+The model's process installs the watch itself (`../opened.py`), and puts this folder on `PYTHONPATH`. So
+when a run calls `python sim.py`, that Python imports `sitecustomize.py` from here, which installs the
+watch before the script's first line. The prefix of the two names keeps them apart from a user's modules.
+"""

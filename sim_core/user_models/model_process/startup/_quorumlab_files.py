@@ -1,10 +1,31 @@
-"""Turn what a Python process does with files into events.
+"""Watch what a Python process does with files, through one audit hook and four functions of `os`.
+
+Python raises an audit event whenever it opens a file, lists a folder or starts a program. Only questions
+about a path, such as `exists()`, raise none, so `Watch` also replaces `os.stat`, `os.lstat`, `os.access`
+and `os.readlink`. It turns what it sees into *notes*, each a kind and a path. There are two groups:
+
+- *Accesses* say what happened to a file: `READ`, `WRITE`, `UPDATE`, `APPEND`, `MISS` and `LIST`. Their
+  order tells inputs from outputs, since a file that a run writes before it reads it is no input. A miss
+  or a listing counts only if the model's own code has asked, because libraries search in many places.
+- *Uses* say what the result may depend on, whoever has asked (see `_quorumlab_use.py`). They decide
+  whether a run is reused after the project has changed, so they err towards too much.
+
+For example, the model's code gets these notes:
+
+    open("rate.csv")              READ rate.csv     PATH rate.csv
+    os.path.exists("stop.txt")    MISS stop.txt     PATH stop.txt
+    os.listdir("data")            LIST data         TREE data
+    open("out.csv", "w")          WRITE out.csv
+    os.system("Rscript fit.R")                      UNSEEN os.system
+
+The model's process keeps its notes in memory (`../opened.py`). A Python that a run starts appends them
+to a file, the *journal*, from which the model's process collects them.
 
 This runs before a user's script, so it imports no module that the script's folder could replace.
 """
 
-# ruff: noqa: PTH100, PTH111, PTH113, PTH120, PTH123, SLF001
-# The hook runs for every file that is opened, and must be quick and never raise
+# ruff: noqa: PTH100, PTH111, PTH113, PTH118, PTH120, PTH123, SLF001
+# The hook runs for every file that is touched, and must be quick and never raise
 
 from __future__ import annotations
 
@@ -15,111 +36,195 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+if TYPE_CHECKING or __package__:
+    from . import _quorumlab_use as use
+else:  # `sitecustomize` has imported this file, outside any package
+    import _quorumlab_use as use
+
 JOURNAL = "QUORUMLAB_JOURNAL"
-"""Variable with the file in which the processes that a run starts leave their events."""
+"""The variable that names the journal."""
 READ, WRITE, UPDATE, APPEND, MISS, LIST = "r", "w", "+", "a", "m", "l"
+"""The kinds of access. `WRITE` discards the old content of a file, and `UPDATE` may keep it."""
 FOREIGN = (
     "<",
     os.path.dirname(os.__file__),
     os.path.dirname(os.path.dirname(__file__)),
     *(os.path.expanduser(f"~/{name}/matplotlib") for name in (".cache", ".config")),
 )
+"""Beginnings of paths that are not the user's: code without a file, Python, quorumlab, and caches."""
 PATH_MODULES = ("os", "genericpath", "glob", "pathlib")
+STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
+CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
+NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
+NEEDS_A_TREE = ("os.link", "os.rmdir")
 EVENTS = frozenset(
-    ("open", "import", "os.rename", "os.listdir", "os.scandir", "sqlite3.connect", "ctypes.dlopen")
-)
+    ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
+).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
+TYPE_BITS, REGULAR_FILE, FOLDER = 0o170000, 0o100000, 0o040000  # as in the module `stat`
 _stat = os.stat
 
 
 class Watch:
-    """Writes the events of this process to the journal."""
+    """Notes the accesses and uses of this process in the journal."""
 
     def __init__(self) -> None:
         self.journal = os.environ.get(JOURNAL, os.devnull)
         self._noted: set[tuple[str, str]] = set()
 
     def may_be_of_project(self, path: str) -> bool:
-        """Return whether a path is in the copy, which has the journal, or at least in no library."""
-        top = self.journal.rpartition("/__pycache__/")[0]
+        """Return whether a path is in the private copy, or at least in no library."""
+        top = self.journal.rpartition("/__pycache__/")[0]  # the journal lies in the private copy
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
 
     def install(self) -> None:
-        """Start watching."""
+        """Start watching. Python cannot remove an audit hook, so this lasts as long as the process."""
         sys.addaudithook(self._audit)
-        os.stat = self._stat  # `exists()` raises no audit event
-        for functions in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
-            if _stat in functions:
-                functions.add(os.stat)
+        for name in ("stat", "lstat", "access", "readlink"):
+            original = getattr(os, name)
+            watched = _Question(original, self).ask
+            setattr(os, name, watched)
+            # Libraries such as `shutil` look in these sets to learn which options a function has.
+            for group in ("fd", "dir_fd", "follow_symlinks", "effective_ids"):
+                functions = getattr(os, f"supports_{group}")
+                if original in functions:
+                    functions.add(watched)
 
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
-        """Record an event. A file that exists has its size and time as a stamp."""
+        """Write a note, unless it is known. The stamp of an existing file is its size and time."""
         if (kind, path) not in self._noted and os.access(self.journal, os.W_OK):
             self._noted.add((kind, path))
             with open(self.journal, "ab") as file:  # as text, it might import a codec first
                 file.write(f"{(kind, path, stamp)!a}\n".encode())
 
-    def _stat(self, path: Any, **options: Any) -> os.stat_result:
-        try:
-            return _stat(path, **options)
-        except FileNotFoundError:
-            self._looking(MISS, path, sys._getframe().f_back)
-            raise
+    def note_use(self, kind: str, file: Any) -> None:
+        """Note the use of a path, if the path may belong to the project."""
+        path = use.path_in_project(file, self.may_be_of_project)
+        if path is not None:
+            self.note(kind, path)
 
-    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in EVENTS:  # such as each call of `id`
-            return
-        if event == "open":
-            self._opening(arguments[0], arguments[2])
-        elif event == "os.rename":
-            self._opening(arguments[1], os.O_WRONLY)
-        elif event in ("os.listdir", "os.scandir"):
-            self._looking(LIST, arguments[0] or ".", sys._getframe().f_back)
-        elif event in ("sqlite3.connect", "ctypes.dlopen") and arguments[0]:
-            name = os.fsdecode(arguments[0])
-            name = name[len("file:") :].partition("?")[0] if name.startswith("file:") else name
-            if os.path.isfile(name):
-                self._opening(name, os.O_RDONLY)
-            elif event == "sqlite3.connect" and name != ":memory:":
-                self.note(MISS, os.path.abspath(name))
-        elif event == "import" and arguments[1]:  # a compiled module
-            self._opening(arguments[1], os.O_RDONLY)
-
-    def _looking(self, kind: str, file: Any, frame: Any) -> None:
-        """Note a search by the model's own code. Libraries search in many places."""
-        if frame and frame.f_code.co_filename.endswith("_quorumlab_use.py"):  # it passes `stat` on
-            frame = frame.f_back
-        while frame and str(frame.f_globals.get("__name__")).partition(".")[0] in PATH_MODULES:
-            if frame.f_code.co_name == "resolve":
+    def note_search(self, kind: str, file: Any, frame: Any) -> None:
+        """Note a miss or a listing, if `frame` leads to the model's own code."""
+        while frame and use.module_of(frame).partition(".")[0] in PATH_MODULES:
+            if frame.f_code.co_name == "resolve":  # it asks about a path, but looks for no file
                 return
             frame = frame.f_back
         if frame and _is_own(frame.f_code.co_filename) and not isinstance(file, int):
             self.note(kind, os.path.abspath(os.fsdecode(file)))
 
-    def _opening(self, file: Any, flags: int) -> None:
+    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in EVENTS:  # such as each call of `id`
+            return
+        if event == "open":
+            self._on_open(arguments[0], arguments[2])
+        elif event == "import":
+            self._on_import(arguments[0], arguments[1])
+        elif event in ("os.listdir", "os.scandir"):
+            self._on_listing(arguments[0] or ".", sys._getframe().f_back)
+        elif event == "os.rename":
+            self._note_access(arguments[1], os.O_WRONLY)
+            self.note_use(use.TREE, arguments[0])
+        elif event == "os.symlink":  # a relative target starts at the folder of the link
+            folder = os.path.dirname(os.fsdecode(arguments[1]))
+            self.note_use(use.TREE, os.path.join(folder, os.fsdecode(arguments[0])))
+        elif event in NEEDS_A_PATH:
+            self.note_use(use.PATH, arguments[0])
+        elif event in NEEDS_A_TREE:
+            self.note_use(use.TREE, arguments[0])
+        elif event == "subprocess.Popen":
+            is_watched = use.starts_watched_python(arguments[1], arguments[3])
+            self.note(use.CALLS_PYTHON if is_watched else use.UNSEEN, event)
+        elif event in STARTS_A_PROGRAM:
+            if use.module_of(sys._getframe().f_back) != "subprocess":  # which has its own event
+                self.note(use.UNSEEN, event)
+        elif event in CALLS_COMPILED_CODE and arguments[0] is not None:
+            self._on_compiled_code(event, arguments[0], sys._getframe().f_back)
+
+    def _on_open(self, file: Any, flags: int) -> None:
+        self._note_access(file, flags)
+        # With these flags, the model gets an empty file whatever was there before.
+        starts_empty = flags & os.O_TRUNC and flags & os.O_CREAT and not flags & os.O_EXCL
+        if not starts_empty:
+            # Through the descriptor of an open folder, the model can reach all that is in it.
+            self.note_use(use.TREE if _is_folder(file) else use.PATH, file)
+
+    def _on_import(self, module: str, compiled_file: str | None) -> None:
+        if compiled_file:  # the system loads it, so there is no event `open`
+            self._note_access(compiled_file, os.O_RDONLY)
+        if use.may_open_files(module, compiled_file):
+            self.note(use.UNSEEN, module)
+
+    def _on_listing(self, folder: Any, frame: Any) -> None:
+        self.note_search(LIST, folder, frame)
+        # Each import lists the project's folder. As a use, that would tie every run to every file.
+        if not use.is_search_for_modules(frame) and not use.is_called_by_quorumlab(frame):
+            self.note_use(use.TREE, folder)
+
+    def _on_compiled_code(self, event: str, file: Any, frame: Any) -> None:
+        if file and event != "ctypes.dlsym":  # the others name a library or a database
+            name = os.fsdecode(file)
+            if name.startswith("file:"):
+                name = name[len("file:") :].partition("?")[0]
+            if os.path.isfile(name):
+                self._note_access(name, os.O_RDONLY)
+            elif event == "sqlite3.connect" and name != ":memory:":
+                self.note(MISS, os.path.abspath(name))
+        if not use.is_called_by_trusted_library(frame):
+            self.note(use.UNSEEN, event)
+
+    def _note_access(self, file: Any, flags: int) -> None:
+        """Note what opening a file with these flags does. The event comes before the opening."""
         if isinstance(file, int) or str(file).startswith("<"):  # a descriptor, or code without file
             return
         path = os.path.abspath(os.fsdecode(file))
         if path == self.journal or not _is_own(path):
             return
-        folder, is_cached, name = path.rpartition("/__pycache__/")
-        if is_cached:
-            path, flags = f"{folder}/{name.partition('.')[0]}.py", os.O_RDONLY
+        if "/__pycache__/" in path:
+            path, flags = use.source_of(path), os.O_RDONLY
         try:
             found = _stat(path)
         except (OSError, ValueError):  # the model's own call reports it
             found = None
-        if found and not os.path.isfile(path):
+        if found and found.st_mode & TYPE_BITS != REGULAR_FILE:
             return
+        stamp = [found.st_size, found.st_mtime_ns] if found else None
         access, is_new = flags & os.O_ACCMODE, flags & os.O_CREAT and not found
         if access != os.O_WRONLY and not is_new and not flags & os.O_TRUNC:
-            if found:
-                self.note(READ, path, [found.st_size, found.st_mtime_ns])
-            else:
-                self.note(MISS, path)
-        if access != os.O_RDONLY:
-            kind = APPEND if flags & os.O_APPEND else WRITE if flags & os.O_TRUNC else UPDATE
-            self.note(kind, path, [found.st_size, found.st_mtime_ns] if found else None)
+            self.note(READ if found else MISS, path, stamp)
+        if access == os.O_RDONLY:
+            return
+        if flags & os.O_APPEND:
+            self.note(APPEND, path, stamp)
+        else:
+            self.note(WRITE if flags & os.O_TRUNC else UPDATE, path, stamp)
+
+
+class _Question:
+    """Stands in for a function of `os` that tells about a path.
+
+    The stand-in is a bound method, and not a plain function. Like the original, it then gets no `self`
+    when a class keeps it as an attribute, as `pathlib` does in older Pythons.
+    """
+
+    def __init__(self, original: Any, watch: Watch) -> None:
+        self._original, self._watch = original, watch
+
+    def ask(self, path: Any, *arguments: Any, **options: Any) -> Any:
+        if not use.is_called_by_quorumlab(sys._getframe().f_back):
+            self._watch.note_use(use.PATH, path)
+        try:
+            return self._original(path, *arguments, **options)
+        except FileNotFoundError:
+            if self._original is _stat:  # which is behind `exists()` and `isfile()`
+                self._watch.note_search(MISS, path, sys._getframe().f_back)
+            raise
 
 
 def _is_own(path: str) -> bool:
     return not (path.startswith(FOREIGN) or "site-packages" in path or "dist-packages" in path)
+
+
+def _is_folder(file: Any) -> bool:
+    try:
+        return _stat(file).st_mode & TYPE_BITS == FOLDER
+    except (OSError, ValueError, TypeError):  # the model's own call reports it
+        return False

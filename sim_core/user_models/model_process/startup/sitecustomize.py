@@ -17,15 +17,16 @@ def _show_position(stack):  # type: ignore[no-untyped-def]
 
 if __name__ == "sitecustomize":
     folder = os.path.dirname(__file__)
+    # A script in `model_process` is quorumlab's own, and decides itself whether to watch.
     if hasattr(sys, "addaudithook") and not sys.argv[0].startswith(os.path.dirname(folder)):
         _show_position(os.environ.get("QUORUMLAB_POSITION", "") + "/stack")  # type: ignore[no-untyped-call]
         watch, use = __import__("_quorumlab_files").Watch(), __import__("_quorumlab_use")
         watch.install()
-        use.Use(watch.note, watch.may_be_of_project).install()
+        use.SearchWatch(watch.note, watch.may_be_of_project).install()
         watch.note(use.STARTED, "")
-    sys.path.remove(folder)
+    sys.path.remove(folder)  # the user's script must find the search path that it has by hand
     this = sys.modules.pop(__name__)
     try:
-        __import__(__name__)  # the one that this hides
+        __import__(__name__)  # the environment's own `sitecustomize`, which this file hides
     except ImportError:
         sys.modules[__name__] = this
