@@ -1,8 +1,32 @@
-"""Decide which files of a version its stored runs need."""
+"""Decide which files of a project go into an archive, because its stored runs need them.
+
+An archive is made to be published, and a version covers nearly all of the user's folder. Too many files
+give away private work, and too few keep a reviewer from repeating the runs. The records of the runs
+(`versions/use.py`) cannot decide this alone. They are made for reuse, where too much is harmless: a run
+that lists `data/` counts as using every file there. So each file is put into one of three groups:
+
+- *certain*: the model's code, declared inputs, and the files that a run's record names;
+- *likely*: files that runs may need, by one of the guesses below;
+- *unneeded*: all others, each with the reason that the user is shown.
+
+`_Evidence.needs` takes these steps:
+
+1. It adds the files that observed runs have asked for by name.
+2. In a folder that runs have listed, a file can matter although no run opened it, as when the model
+   counts the files. It adds those that match a pattern in the code. Without a match, it adds the folder.
+3. For unobserved runs, such as those of an R script, it adds what git tracks, or without git the version.
+4. Failed runs have no record, so it adds the files that their settings name.
+
+For example, `model.py` opens `rate.csv` and counts `glob("data/*.csv")`. Then `model.py` and `rate.csv` are
+certain, `data/a.csv` is likely, and `data/notes.txt` and `draft.py` are unneeded.
+
+A record does not tell a file that was opened from one that was only asked about. For that, the guesses
+consult the history of the project's files (`versions/written.py`). `project.py` then packs the files, and
+applies `--exclude` and the rules for secrets.
+"""
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections import defaultdict
@@ -22,7 +46,7 @@ from quorumlab.sim_core.versions.fingerprints import MISSING, code_cells, files_
 from quorumlab.sim_core.versions.git import tracked_in
 from quorumlab.sim_core.versions.mentions import QUOTED, SCRIPTS, SETTINGS, absolute, words_in
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.sim_core.versions.use import MAX_PATHS, Contents, Use
+from quorumlab.sim_core.versions.use import MAX_PATHS, Contents, Use, UsedFiles
 from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import History, WrittenFiles
 
@@ -39,7 +63,7 @@ class Needs:
 
     version: Version
     use: Use
-    """That of all runs which were observed."""
+    """The joint use of all runs that were observed."""
     inputs: dict[str, str]
     """Hashes of what runs read or named beyond the version, from their working folder."""
     certain: set[str]
@@ -96,70 +120,91 @@ class _Evidence:
         self._store, self._version, self._rows = store, version, rows
         self._root, self._start = store.root_of(version), store.start_of(version)
         self._results = [row for row in rows if row.has_result]
-        records = {json.dumps(row.details.get("used", {})) for row in self._results}
-        self._uses = {Use.of(json.loads(record)) for record in records}
-        self._inputs = {k: v for row in rows for k, v in row.details.get("inputs", {}).items()}
+        self._used = UsedFiles.of(row.details for row in self._results)
+        self._inputs = UsedFiles.of(row.details for row in rows).inputs
 
     def needs(self) -> Needs:
-        uses = list(filter(None, self._uses))
-        needs = Needs(
-            self._version, reduce(or_, uses, Use()), self._inputs, {*self._version.required}
-        )
+        use = reduce(or_, self._used.uses, Use())
+        needs = Needs(self._version, use, self._inputs, {*self._version.required})
         found = (name for name, then in self._inputs.items() if then != MISSING)
         needs.certain |= self._named(found)
-        self._add_observed(needs)
-        if None in self._uses:
+        self._add_asked_for(needs)
+        self._add_from_listed_folders(needs)
+        if self._used.has_unobserved:
             self._add_unobserved(needs)
         self._add_failed(needs)
-        for names in (needs.certain, needs.likely):
+        for names in (needs.certain, needs.likely):  # a link is useless without its target
             names.update(self._names & set(map(self._real, names)))
         others = sorted(self._names - needs.certain - needs.likely)
         needs.unneeded = {name: needs.unneeded.get(name, UNUSED) for name in others}
         return needs
 
-    def _add_observed(self, needs: Needs) -> None:
+    def _add_asked_for(self, needs: Needs) -> None:
+        """Add the files that observed runs have opened, imported, or asked about by name."""
         use = needs.use
         paths = (use.paths | use.trees) - self._only_looked_at(use)
-        needs.certain |= Contents(self._version).files_of(
-            replace(use, paths=paths, trees=frozenset())
-        )
+        without_listings = replace(use, paths=paths, trees=frozenset())
+        needs.certain |= Contents(self._version).files_of(without_listings)
         needs.certain &= self._names
         needs.likely |= (paths & self._names) - self._outputs
-        for tree in {tree for each in filter(None, self._uses) for tree in _shortened(each)}:
+        # The record of a run with many files names only their folders. The history has the files.
+        for tree in {tree for each in self._used.uses for tree in _shortened(each)}:
             below = _below(tree, self._names)
-            needs.certain |= below & self._read
-            if not self._read and len(below) > MAX_PATHS // 2:  # they ran on another machine
+            needs.certain |= below & self._opened
+            if not self._opened and len(below) > MAX_PATHS // 2:  # they ran on another machine
                 needs.guesses |= below
+
+    def _add_from_listed_folders(self, needs: Needs) -> None:
+        """Guess which files matter in the folders that observed runs have listed."""
+        listed_folders = needs.use.trees
         words = self._words_of_code(needs.certain) | _words_of(self._rows)
-        in_lists = {name for tree in use.trees for name in self._by_folder.get(tree, ())}
+        in_lists = {name for tree in listed_folders for name in self._by_folder.get(tree, ())}
         named = {part for word in words for part in word.split("/")}
-        for tree in use.trees:
-            is_on_the_way = _folder(tree) in use.trees and PurePath(tree).name not in named
-            if tree == "." or not is_on_the_way:
-                below = _below(tree, in_lists)
-                needs.guesses |= _sought(tree, below, words) or self._whole(tree, below)
+        for folder in listed_folders:
+            # A recursive search lists every folder below its start. The start decides for them all.
+            is_on_the_way = _folder(folder) in listed_folders and PurePath(folder).name not in named
+            if folder == "." or not is_on_the_way:
+                below = _below(folder, in_lists)
+                matching = _matching_patterns(folder, below, words)
+                needs.guesses |= matching or self._guess_without_pattern(folder, below)
         needs.guesses -= needs.certain
         needs.likely |= needs.guesses
         needs.unneeded |= dict.fromkeys(in_lists, UNOPENED)
 
-    def _whole(self, folder: str, names: set[str]) -> set[str]:
-        """Return the files that count in a folder which runs listed without a known pattern."""
-        if folder == ".":  # anything may lie there
+    def _guess_without_pattern(self, folder: str, names: set[str]) -> set[str]:
+        """Return which files of a listed folder to publish, if no pattern in the code matches any.
+
+        Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open `a.csv`.
+        If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and the untracked
+        `scratch.csv` is probably not one of them. If git tracks only a `README` there, the inputs are kept
+        out of git. Git then says nothing about which files matter, and all are published.
+        """
+        if folder == ".":  # any private file may lie in the project's top folder
             return set()
         tracked = names & (self._tracked or set())
-        return tracked if tracked & self._read else names
+        has_inputs_in_git = not tracked.isdisjoint(self._opened)
+        if has_inputs_in_git:
+            return tracked
+        return names
 
     def _only_looked_at(self, use: Use) -> set[str]:
-        """Return the unread files of folders whose every entry was asked about, as by `is_file`."""
-        folders = (self._by_folder.get(tree, set()) for tree in use.trees if self._read)
+        """Return the unopened files of each listed folder in which runs have asked about every file.
+
+        A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file into the record.
+        """
+        if not self._opened:  # without a history, no file is known to be unopened
+            return set()
+        folders = (self._by_folder.get(tree, set()) for tree in use.trees)
         swept = (names for names in folders if names & self._version.files.keys() <= use.paths)
-        return {name for names in swept for name in names - self._read}
+        return {name for names in swept for name in names - self._opened}
 
     def _add_unobserved(self, needs: Needs) -> None:
+        """Add the files that runs may have opened where Python could not see it."""
         version, model = self._version, UNOBSERVED.format(listed(self._programs))
         in_code = self._named(self._words_of_code(needs.certain))
-        needs.likely |= self._named(_words_of(self._results)) | (in_code & self._read)
-        if (tracked := self._tracked) is None:
+        needs.likely |= self._named(_words_of(self._results)) | (in_code & self._opened)
+        tracked = self._tracked
+        if tracked is None:
             needs.likely |= version.files.keys() | self._in_inputs
             needs.unneeded |= dict.fromkeys(self._names, UNNAMED)
             needs.warnings.append(
@@ -167,7 +212,7 @@ class _Evidence:
                 "and may hold unrelated files. Check the list, and leave them out with --exclude PATH"
             )
             return
-        if not any("used" in row.details for row in self._results):  # that release noted no imports
+        if not any(self._used.records):  # the release that ran them has noted no imports
             needs.likely |= {name for name in version.files if _suffix(name) in SCRIPTS}
         needs.likely |= {name for name in self._names if self._real(name) in tracked}
         needs.unneeded |= dict.fromkeys(self._names, UNTRACKED)
@@ -188,7 +233,7 @@ class _Evidence:
     def _names(self) -> set[str]:
         """The files that runs could have found in the project."""
         version = self._version
-        asked = {name for use in filter(None, self._uses) for name in use.paths}
+        asked = {name for use in self._used.uses for name in use.paths}
         linked = {*version.names_of(Kind.LARGE), *version.names_of(Kind.IGNORED)}
         behind = {name for name in asked if linked & set(map(str, PurePath(name).parents))}
         today = {name for name in linked | behind if (self._root / name).is_file()}
@@ -224,23 +269,25 @@ class _Evidence:
         return [pair for record in records for pair in record.histories().items()]
 
     @cached_property
-    def _read(self) -> set[str]:
+    def _opened(self) -> set[str]:
         """The files that Python has opened in any run of these programs in the workspace."""
         return {name for name, history in self._histories if history.is_read}
 
     @cached_property
     def _outputs(self) -> set[str]:
-        return {name for name, _ in self._histories} - self._read
+        return {name for name, _ in self._histories} - self._opened
 
     def _real(self, name: str) -> str:
         return os.path.relpath(os.path.realpath(self._root / name), self._root)
 
     def _named(self, words: Iterable[str]) -> set[str]:
+        """Return the project's files to which some words lead, as paths from the working folder."""
         return self._names & {
             os.path.relpath(absolute(word, self._start), self._root) for word in words
         }
 
     def _words_of_code(self, names: Iterable[str]) -> set[str]:
+        """Return what could be a path or a pattern in the scripts and settings among some files."""
         words = set()
         for name in names:
             file, is_notebook = self._version.files.get(name), name.endswith(".ipynb")
@@ -268,7 +315,7 @@ def _shortened(use: Use) -> Collection[str]:
     return use.trees - {"."} if use.paths else use.trees
 
 
-def _sought(folder: str, names: set[str], words: Collection[str]) -> set[str]:
+def _matching_patterns(folder: str, names: set[str], words: Collection[str]) -> set[str]:
     """Return the files that a model's patterns match in a folder which it listed."""
     patterns = {PurePath(word).name for word in words if "*" in word and _may_lead_to(word, folder)}
     if folder != ".":

@@ -15,7 +15,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.user_models.reuse import changed_inputs
+from quorumlab.sim_core.user_models.stored_use import changed_inputs
 from quorumlab.sim_core.user_models.variables import HydraSection
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.delivery import is_delivered
@@ -85,8 +85,10 @@ def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[
 
     def runs_of(values: Mapping[str, Any]) -> list[Any]:
         keys = [*config.settings.model_fields, "experiment", "design", "optimise"]
-        keys += ["uncertainty"] if config.uncertainty.is_set else []
-        keys += ["calibrate"] if config.calibrate.is_set else []
+        if config.uncertainty.is_set:
+            keys.append("uncertainty")
+        if config.calibrate.is_set:
+            keys.append("calibrate")
         values = {"hydra": HydraSection().model_dump(mode="json"), **values}  # older ones lack it
         return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, *OF_THE_MACHINE)]
 

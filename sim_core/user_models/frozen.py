@@ -38,7 +38,7 @@ from quorumlab.sim_core.versions.mentions import (
     words_in,
 )
 from quorumlab.sim_core.versions.store import VersionStore, hold
-from quorumlab.sim_core.versions.use import Contents, Use
+from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
 
@@ -78,7 +78,7 @@ def _freeze(
     *,
     is_for_workers: bool,
 ) -> Version:
-    from quorumlab.sim_core.user_models.reuse import identified  # workers need no database
+    from quorumlab.sim_core.user_models.reuse import with_code_hash  # workers need no database
 
     start = project_folder().resolve()
     of_cells = _files_of_cells(source, policies, start)
@@ -99,7 +99,8 @@ def _freeze(
     is_forked = parts_of(source.program) is not None and source.isolation in (None, "fork")
     loaded.is_for_workers = is_for_workers and is_forked and not source.templates and can_fork()
     libraries = described(loaded)["libraries"] | executable_of(source)
-    version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)
+    program = name_of(source.program)
+    version = with_code_hash(draft, libraries, program, experiment, fresh=source.fresh)
     hold(version, {})
     adopt(loaded, version)
     return version
@@ -145,7 +146,8 @@ def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
         ConfigurationError: one does not exist.
     """
     named = dict.fromkeys(source.templates, "templates")
-    named |= {source.parameter_file: "parameter_file"} if source.parameter_file else {}
+    if source.parameter_file:
+        named[source.parameter_file] = "parameter_file"
     for name, key in named.items():
         if not (start / name).is_file():
             raise ConfigurationError(f"there is no file {absolute(name, start)}", key=key)
@@ -226,17 +228,16 @@ def expect_unchanged(settings: ExternalSettings) -> None:
 def _in_use(store: VersionStore, version: Version, program: str, names: list[str]) -> list[str]:
     """Return some files without those that the stored runs are known not to have used."""
     from quorumlab.sim_core.ledger.access import opened
-    from quorumlab.sim_core.user_models.stored_use import records_of
+    from quorumlab.sim_core.user_models.stored_use import used_in_version
 
     if not names or not Workspace(store.workspace).has_ledger:
         return names
     with opened(store.workspace) as (_, ledger):
-        uses = [Use.of(record) for record in records_of(ledger, version.code, program)]
-    if not uses or None in uses:
+        used = used_in_version(ledger, version.code, program)
+    if not used.records:  # no run has begun, so any file may be needed
         return names
-    contents = Contents(version)
-    used = {name for use in filter(None, uses) for name in contents.files_of(use)}
-    return [name for name in names if name in used]
+    needed = used.files_in(Contents(version))
+    return [name for name in names if name in needed]
 
 
 def _is_not_in_copy(version: Version, name: str, root: Path, start: Path) -> bool:
@@ -260,7 +261,7 @@ def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
 def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[str]:
     """Return the files that differ from what the stored runs of a version have read."""
     from quorumlab.sim_core.ledger.access import opened
-    from quorumlab.sim_core.user_models.reuse import changed_inputs
+    from quorumlab.sim_core.user_models.stored_use import changed_inputs
 
     if not Workspace(store.workspace).has_ledger:
         return []

@@ -19,15 +19,13 @@ from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.misread import may_be_misread
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
-from quorumlab.sim_core.versions.fingerprints import fingerprint
-from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import (
     VersionStore,
     changed_files,
     has_only_added_files,
     version_of,
 )
-from quorumlab.sim_core.versions.use import Contents
+from quorumlab.sim_core.versions.use import Contents, UsedFiles
 
 
 class ExternalProvenance(Provenance):
@@ -65,7 +63,8 @@ class ExternalProvenance(Provenance):
 
         Versions share run keys until a run uses a file in which they differ. A later run may be the first.
         """
-        if not (used := details.get("used")):  # it ran with the very files that its key hashes
+        used = details.get("used")
+        if not used:  # it ran with the very files that its key hashes
             return True
         return _agrees(Path(settings["workspace"]), settings["frozen"], json.dumps(used))
 
@@ -73,12 +72,13 @@ class ExternalProvenance(Provenance):
         """Return whether the result has its tables and today's inputs, and was read as it is today."""
         if lost_tables(folder, details) or may_be_misread(settings, details, folder):
             return False
-        if not (inputs := details.get("inputs")):
+        if not details.get("inputs"):
             return True
-        if (contents := _contents(settings.workspace, settings.frozen)) is None:
+        contents = _contents(settings.workspace, settings.frozen)
+        if contents is None:
             return False
         start = VersionStore(settings.workspace).start_of(contents.version)
-        return all(fingerprint(absolute(name, start)) == was for name, was in inputs.items())
+        return not UsedFiles.of([details]).changed_inputs(start)
 
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""
@@ -119,8 +119,9 @@ class ExternalProvenance(Provenance):
 
 @lru_cache(maxsize=256)
 def _agrees(workspace: Path, frozen: str, record: str) -> bool:
+    """The record comes as JSON, so that the many runs with the same record get a cached answer."""
     contents = _contents(workspace, frozen)
-    return contents is None or contents.agrees_with(json.loads(record))
+    return contents is None or UsedFiles.of([{"used": json.loads(record)}]).agrees_with(contents)
 
 
 @lru_cache(maxsize=8)

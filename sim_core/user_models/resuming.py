@@ -21,8 +21,7 @@ from quorumlab.sim_core.user_models.model_process.messages import Request, Respo
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.usage import usage_of
-from quorumlab.sim_core.versions.fingerprints import fingerprint
-from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.use import UsedFiles
 
 
 @dataclass(frozen=True)
@@ -106,10 +105,10 @@ def unpacked(saved: Saved, loaded: LoadedModel) -> Iterator[Values]:
 
 def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
     """Return whether a run finds the files that its steps up to a checkpoint have used."""
-    checkout = loaded.checkout
-    if saved.used and not usage_of(checkout).contents.agrees_with(saved.used):
+    checkout, used = loaded.checkout, UsedFiles.of([vars(saved)])
+    if used.contradicts(usage_of(checkout).contents):
         return False
-    return all(fingerprint(absolute(n, checkout.start)) == was for n, was in saved.inputs.items())
+    return not used.changed_inputs(checkout.start)
 
 
 def prove(

@@ -1,35 +1,74 @@
-"""Decide whether today's project may share the runs in the ledger."""
+"""Choose the code hash of today's project, and with it the stored runs that an experiment may reuse.
+
+A run is reused if the ledger has a result with the same run key. For a user's model, that key contains the
+settings, the seed and a *code hash* (stored as `code`), which stands for the project. A plain hash of all
+files would be wrong in two ways. A new `plot.py` would discard every run, and a change of a file outside
+the project would discard none. But what a run uses is known only after the run, and its key is needed
+before. So each run stores a record of what it has used (`versions/use.py`), and the driver reads these
+records to choose the code hash, once, before it plans the runs:
+
+1. An experiment that exists keeps its code hash, as long as today's files would give its runs the same.
+2. Otherwise the driver hashes the version's files and libraries. If that hash is *spoilt*, because its
+   stored runs do not hold for today's files, the driver hashes it again together with the reason. It
+   repeats this until it reaches a hash that is not spoilt. These hashes form a *chain*.
+3. If the program has no runs under that hash, the driver borrows the code hash of an earlier version,
+   provided that every run of that hash has used only what is still the same.
+4. `fresh=true` goes on along the chain, to a hash that has no runs.
+
+In this example, `model.py` reads `/shared/prices.csv`, and `a.txt` or `b.txt` as a parameter says. `A` and
+`B` are hashes of the project's files. A point is named after its file.
+
+    What the user does      Code hash               Why, and what happens to the runs
+    run point a             A                       The ledger is empty, so a is simulated.
+    edit b.txt, run a, b    A, borrowed             No run has used b.txt. a is reused, b is simulated.
+    undo that, run a, b     hash(A, today's files)  b has read the edited file, which spoils A. Both run.
+    edit a.txt, run a       B                       Every earlier hash has a run that read a.txt. a runs.
+    edit prices.csv, run a  hash(B, new prices)     A changed input spoils B, so a is simulated.
+    undo that, run a        B                       B holds again, and a is reused.
+    run a with fresh=true   hash(B, "fresh")        a is simulated. Later commands reuse this new run.
+
+The chain is computed, and not counted or stored, so the same files lead back to the same runs. Nothing is
+deleted: a spoilt hash keeps its runs for the experiments that have them.
+
+The choice is made for all runs together, and another command may add a run right after it. So each result
+is tested once more when an experiment takes it (`can_reuse` and `can_share` in `provenance.py`), and so is
+each checkpoint (`resuming.has_same_inputs`). No record shows a change in an environment variable, a
+database server or a URL. That is what `fresh=true` is for.
+
+The last three functions look up what earlier experiments with the chosen code hash have stored.
+"""
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
-
-from sqlalchemy import Text, cast, select
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, Experiment
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.settings import name_of
 from quorumlab.sim_core.user_models.stored_use import (
-    CODE,
-    PROGRAM,
-    codes_of,
-    has_runs_of_other_files,
-    records_of,
+    changed_inputs,
+    has_runs,
+    likely_code_hashes,
+    used_in_version,
 )
-from quorumlab.sim_core.versions.fingerprints import fingerprint
-from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Version
 
 
-def identified(
+class _Choice(NamedTuple):
+    """A code hash that today's version could take."""
+
+    code_hash: str
+    changed_inputs: dict[str, str]
+    """The inputs whose change has led to this hash, with today's hashes. Messages name them."""
+
+
+def with_code_hash(
     version: Version,
     libraries: dict[str, str],
     program: str,
@@ -37,110 +76,113 @@ def identified(
     *,
     fresh: bool,
 ) -> Version:
-    """Return a version with its libraries and its `code`, which run keys contain.
-
-    The code starts as a hash of files and libraries. If a program has no runs with that code, it
-    keeps an earlier one whose runs used only what is still the same. An existing `experiment`
-    keeps its own code while its files are the same, whatever others have done since.
-    """
+    """Return a version with its libraries, and with the code hash that its run keys will contain."""
     version = Version(**version.model_dump() | {"libraries": libraries})
-    code, outside = content_hash([version.meanings, libraries]), dict[str, str]()
+    of_files = content_hash([version.meanings, libraries])
+    choice = _Choice(of_files, {})
     if Workspace(version.workspace).has_ledger:
         with opened(version.workspace) as (_, ledger):
-            codes = _Codes(ledger, Contents(version), program)
-            if not fresh and experiment and (own := codes.of_experiment(experiment)):
-                return Version(**version.model_dump() | {"outside": own.outside, "code": own.code})
-            code, outside = codes.trusted(code)
-            if not _has_runs(ledger, code, program):
-                code, outside = codes.earlier() or (code, outside)
-            if fresh:
-                code = codes.trusted(code, fresh=True)[0]
-    return Version(**version.model_dump() | {"outside": outside, "code": code})
+            chooser = _Chooser(ledger, Contents(version), program)
+            choice = chooser.choose(of_files, experiment, fresh=fresh)
+    chosen = {"code": choice.code_hash, "outside": choice.changed_inputs}
+    return Version(**version.model_dump() | chosen)
 
 
 @dataclass(frozen=True)
-class _Codes:
-    """Finds the code of a version among those of a program's stored runs."""
+class _Chooser:
+    """Compares today's version with the stored runs of one program."""
 
     ledger: Ledger
-    contents: Contents
+    today: Contents
     program: str
 
-    def of_experiment(self, name: str) -> Version | None:
-        """Return the version with which an experiment runs the program, if today's gives the same runs."""
-        if (experiment := self.ledger.experiment(name)) is None:
+    def choose(self, of_files: str, experiment: str | None, *, fresh: bool) -> _Choice:
+        """Take the four steps of the module's docstring. `of_files` hashes today's version."""
+        if experiment and not fresh:
+            kept = self.kept_by(experiment)
+            if kept is not None:
+                return kept
+        choice = self.end_of_chain(of_files)
+        if not has_runs(self.ledger, choice.code_hash, self.program):
+            choice = self.borrowed() or choice
+        if fresh:
+            unused = self.end_of_chain(choice.code_hash, fresh=True)
+            choice = _Choice(unused.code_hash, choice.changed_inputs)
+        return choice
+
+    def kept_by(self, name: str) -> _Choice | None:
+        """Return the code hash of an existing experiment, if today's files give its runs the same.
+
+        That holds even if another experiment has spoilt the hash since, or has replaced it with
+        `fresh=true`. Otherwise a repeated command would not find its own runs.
+        """
+        experiment = self.ledger.experiment(name)
+        if experiment is None:
             return None
         points = (experiment.config | point["settings"] for point in experiment.points)
-        own = {p.get("frozen") for p in points if name_of(p.get("program") or "") == self.program}
-        for frozen in sorted(filter(None, own)):
+        own = (point for point in points if name_of(point.get("program") or "") == self.program)
+        for frozen in sorted({point["frozen"] for point in own if point.get("frozen")}):
             then = version_of(self.ledger.workspace, {"frozen": frozen})
-            if (
-                then is not None
-                and (Contents(then).hash == self.contents.hash or self._agrees(then.code))
-                and not changed_inputs(self.ledger, then.code, self.contents.version.start, name)
-            ):
-                return then
+            if then is None:
+                continue
+            is_alike = Contents(then).hash == self.today.hash or self._all_runs_agree(then.code)
+            start = self.today.version.start
+            if is_alike and not changed_inputs(self.ledger, then.code, start, name):
+                return _Choice(then.code, then.outside)
         return None
 
-    def trusted(self, code: str, *, fresh: bool = False) -> tuple[str, dict[str, str]]:
-        """Return a code whose stored runs can be trusted, and the uncovered inputs that had changed.
-
-        Any other is hashed again with the reason. So the same inputs always lead to the same runs.
-        """
-        ledger, outside = self.ledger, dict[str, str]()
+    def end_of_chain(self, code_hash: str, *, fresh: bool = False) -> _Choice:
+        """Return the first hash that is not spoilt, in the chain that begins with this one."""
+        changed: dict[str, str] = {}
         while True:
-            renewed = content_hash([code, "fresh"])
-            if _has_runs(ledger, renewed):
-                code = renewed
-            elif not _has_runs(ledger, code):
-                break
-            elif changed := changed_inputs(ledger, code, self.contents.version.start):
-                code, outside = content_hash([code, changed]), outside | changed
-            elif has_runs_of_other_files(ledger, self.contents, code, self.program):
-                code = content_hash([code, self.contents.hash])
-            elif fresh:
-                code = renewed
-            else:
-                break
-        return code, outside
+            successor = self._successor(code_hash, fresh=fresh)
+            if successor is None:
+                return _Choice(code_hash, changed)
+            code_hash = successor.code_hash
+            changed |= successor.changed_inputs
 
-    def earlier(self) -> tuple[str, dict[str, str]] | None:
-        """Return the latest code whose runs are all known to agree with the version, or its successor."""
+    def _successor(self, code_hash: str, *, fresh: bool) -> _Choice | None:
+        """Return the hash that replaces a spoilt one, or None if this one can be used.
+
+        Stored run keys contain these hashes. With another order or another text, no command finds them.
+        """
+        renewed = content_hash([code_hash, "fresh"])
+        # An earlier `fresh=true` has said that the runs of this hash are out of date.
+        if has_runs(self.ledger, renewed):
+            return _Choice(renewed, {})
+        if not has_runs(self.ledger, code_hash):
+            return None
+        # A run has read a file beyond the version, and that file is different now.
+        changed = changed_inputs(self.ledger, code_hash, self.today.version.start)
+        if changed:
+            return _Choice(content_hash([code_hash, changed]), changed)
+        # Versions have shared this hash, and a run of another one has used a file that differs today.
+        if used_in_version(self.ledger, code_hash, self.program).contradicts(self.today):
+            return _Choice(content_hash([code_hash, self.today.hash]), {})
+        if fresh:
+            return _Choice(renewed, {})
+        return None
+
+    def borrowed(self) -> _Choice | None:
+        """Return the latest code hash of another version whose runs hold for today's files.
+
+        A hash whose runs agree with today's version can still be spoilt, by a changed input or by
+        `fresh=true`, so its chain is followed too. An end that has runs is preferred to one without.
+        """
         without_runs = None
-        for first in filter(self._agrees, codes_of(self.ledger, self.contents, self.program)):
-            code, _ = found = self.trusted(first)
-            if not _has_runs(self.ledger, code, self.program):
-                without_runs = without_runs or found
-            elif code == first or self._agrees(code):
-                return found
+        for earlier in likely_code_hashes(self.ledger, self.today, self.program):
+            if not self._all_runs_agree(earlier):
+                continue
+            end = self.end_of_chain(earlier)
+            if not has_runs(self.ledger, end.code_hash, self.program):
+                without_runs = without_runs or end
+            # A chain may end at runs without a record. Those hold only for their own version.
+            elif end.code_hash == earlier or self._all_runs_agree(end.code_hash):
+                return end
         return without_runs
 
-    def _agrees(self, code: str) -> bool:
-        records = records_of(self.ledger, code, self.program)
-        return bool(records) and all(map(self.contents.agrees_with, records))
-
-
-def changed_inputs(
-    ledger: Ledger, code: str, start: Path, experiment: str | None = None
-) -> dict[str, str]:
-    """Return today's hashes of the files that differ from the manifest of any run with this code.
-
-    With an `experiment`, only its runs count.
-    """
-    manifests = (
-        select(cast(SUMMARIES.c.details["inputs"], Text))
-        .join(RUNS, RUNS.c.id == SUMMARIES.c.run)
-        .where(code == CODE)
-        .distinct()
-    )
-    if experiment is not None:
-        own = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
-        manifests = manifests.where(RUNS.c.id.in_(own))
-    with ledger.reading() as connection:
-        texts = connection.execute(manifests).scalars().all()
-    used = {entry for text in texts for entry in (json.loads(text or "null") or {}).items()}
-    today = {name: fingerprint(absolute(name, start)) for name in dict(used)}
-    return {name: today[name] for name, then in used if then != today[name]}
+    def _all_runs_agree(self, code_hash: str) -> bool:
+        return used_in_version(self.ledger, code_hash, self.program).agrees_with(self.today)
 
 
 def horizons_in_keys(version: Version, program: str) -> set[int]:
@@ -159,14 +201,14 @@ def horizons_in_keys(version: Version, program: str) -> set[int]:
 
 
 def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:
-    """Return the trials that experiments with this code and this model have stored."""
+    """Return the trials that experiments with this code hash and this model have stored."""
     configs = (each.config for each in _experiments_of(version))
     own = (config for config in configs if name_of(config["program"]) == program)
     return [trial for config in own if (trial := (config.get("binding") or {}).get("trial"))]
 
 
 def stored_corrections(version: Version, program: str, experiment: str) -> list[str] | None:
-    """Return the corrections in an experiment's binding, or None unless it has this code and this model."""
+    """Return the corrections in an experiment's binding. None unless it has this code hash and model."""
     for each in _experiments_of(version):
         if each.name == experiment and name_of(each.config["program"]) == program:
             return list((each.config.get("binding") or {}).get("corrections", ()))
@@ -178,11 +220,3 @@ def _experiments_of(version: Version) -> list[Experiment]:
         return []
     with opened(version.workspace) as (_, ledger):
         return [each for each in ledger.experiments() if each.config.get("code") == version.code]
-
-
-def _has_runs(ledger: Ledger, code: str, program: str | None = None) -> bool:
-    runs = select(RUNS.c.id).where(code == CODE).limit(1)
-    if program is not None:
-        runs = runs.where(program == PROGRAM)
-    with ledger.reading() as connection:
-        return connection.execute(runs).first() is not None

@@ -1,76 +1,105 @@
-"""Read from the ledger what stored runs have used: from their results, or else from their checkpoints."""
+"""Read from the ledger what the stored runs of a code hash have used. `reuse.py` decides with that.
+
+A finished run has its record in the details of its result. An interrupted run has it in its last
+checkpoint, and counts too, because the next command would go on from there. The database returns each
+distinct record once, so that 100,000 runs which have used the same files give one row.
+"""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
 
 from quorumlab.sim_core.errors import CheckpointMismatch
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.sim_core.user_models.resuming import Saved
-from quorumlab.sim_core.versions.use import Contents, Record
+from quorumlab.sim_core.versions.use import Contents, Record, UsedFiles
 
-CODE, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
-USED = cast(SUMMARIES.c.details["used"], Text)
+CODE_HASH, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
+USED, INPUTS = (cast(SUMMARIES.c.details[key], Text) for key in ("used", "inputs"))
 RESULTS = RUNS.join(SUMMARIES, RUNS.c.id == SUMMARIES.c.run)
 
 
-def codes_of(ledger: Ledger, contents: Contents, program: str) -> list[str]:
-    """Return the codes of a program's runs that may fit a version, going by one result. The latest is first."""
+def has_runs(ledger: Ledger, code_hash: str, program: str | None = None) -> bool:
+    """Return whether the ledger has a run with a code hash, of this program or of any."""
+    runs = select(RUNS.c.id).where(code_hash == CODE_HASH).limit(1)
+    if program is not None:
+        runs = runs.where(program == PROGRAM)
+    with ledger.reading() as connection:
+        return connection.execute(runs).first() is not None
+
+
+def likely_code_hashes(ledger: Ledger, contents: Contents, program: str) -> list[str]:
+    """Return the code hashes of a program whose runs may agree with a version, the latest first.
+
+    A workspace can have hundreds. One query tests a single result of each, which rules most of them out.
+    """
     runs = (
-        select(RUNS.c.id, CODE.label("code"), SUMMARIES.c.horizon, USED.label("used"))
+        select(RUNS.c.id, CODE_HASH.label("code"), SUMMARIES.c.horizon, USED.label("used"))
         .select_from(RUNS.outerjoin(SUMMARIES, RUNS.c.id == SUMMARIES.c.run))
         .where(program == PROGRAM, RUNS.c.steps > 0)
         .subquery()
     )
-    codes = select(runs.c.code, func.count(runs.c.horizon), func.min(runs.c.used))
+    samples = select(runs.c.code, func.count(runs.c.horizon), func.min(runs.c.used))
+    samples = samples.group_by(runs.c.code).order_by(func.max(runs.c.id).desc())
     with ledger.reading() as connection:
-        rows = connection.execute(codes.group_by(runs.c.code).order_by(func.max(runs.c.id).desc()))
-        return [code for code, n, text in rows if not n or contents.agrees_with(_record(text))]
+        return [
+            code_hash
+            for code_hash, n_results, text in connection.execute(samples)
+            if not n_results or contents.agrees_with(_parsed(text))
+        ]
 
 
-def records_of(ledger: Ledger, code: str, program: str) -> list[Record]:
-    """Return the records of a program's begun runs with a code. A run without one gives an empty one."""
-    saved = list(_at_checkpoints(ledger, code, program))
-    return [*map(_record, _texts(ledger, code, program)), *saved]
+def used_in_version(ledger: Ledger, code_hash: str, program: str) -> UsedFiles:
+    """Return what a program's begun runs have used of their version. Their `inputs` are not read."""
+    saved = list(_at_checkpoints(ledger, code_hash, program))
+    texts = select(USED).select_from(RESULTS).where(_of(code_hash, program)).distinct()
+    with ledger.reading() as connection:
+        finished = [_parsed(text) for text in connection.execute(texts).scalars()]
+    return UsedFiles.of({"used": record} for record in (*finished, *saved))
 
 
-def has_runs_of_other_files(ledger: Ledger, contents: Contents, code: str, program: str) -> bool:
-    """Return whether a run with a code has used what a version has differently, or may have.
+def changed_inputs(
+    ledger: Ledger, code_hash: str, start: Path, experiment: str | None = None
+) -> dict[str, str]:
+    """Return today's hashes of the inputs beyond the version that a result has found otherwise.
 
-    Runs without a record were made with the very files from which their code was derived.
+    All results with the code hash count, or only those of an `experiment`. Checkpoints do not count,
+    since a run compares their inputs itself before it resumes (`resuming.has_same_inputs`).
     """
-    return not all(map(contents.agrees_with, filter(None, records_of(ledger, code, program))))
+    query = select(INPUTS).select_from(RESULTS).where(code_hash == CODE_HASH).distinct()
+    if experiment is not None:
+        own = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
+        query = query.where(RUNS.c.id.in_(own))
+    with ledger.reading() as connection:
+        texts = connection.execute(query).scalars().all()
+    return UsedFiles.of({"inputs": _parsed(text)} for text in texts).changed_inputs(start)
 
 
-def _of(code: str, program: str) -> ColumnElement[bool]:
-    condition: ColumnElement[bool] = (code == CODE) & (program == PROGRAM)
+def _of(code_hash: str, program: str) -> ColumnElement[bool]:
+    condition: ColumnElement[bool] = (code_hash == CODE_HASH) & (program == PROGRAM)
     return condition
 
 
-def _record(text: str | None) -> Record:
+def _parsed(text: str | None) -> dict[str, Any]:
     return json.loads(text or "null") or {}
 
 
-def _texts(ledger: Ledger, code: str, program: str) -> list[str | None]:
-    texts = select(USED).select_from(RESULTS).where(_of(code, program)).distinct()
-    with ledger.reading() as connection:
-        return list(connection.execute(texts).scalars())
-
-
-def _at_checkpoints(ledger: Ledger, code: str, program: str) -> Iterator[Record]:
+def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Record]:
     """Yield the records of the runs that have steps beyond their last result."""
     has_result = exists().where(SUMMARIES.c.run == RUNS.c.id, SUMMARIES.c.horizon >= RUNS.c.steps)
     begun = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.steps).where(RUNS.c.steps > 0, ~has_result)
     with ledger.reading() as connection:
-        runs = connection.execute(begun.where(_of(code, program))).all()
+        runs = connection.execute(begun.where(_of(code_hash, program))).all()
     places = ledger.checkpoints_of([run.id for run in runs]) if runs else {}
     for run, key, steps in runs:
         place = dict(places[run]).get(steps)

@@ -1,7 +1,33 @@
-"""What a run used of its version, and whether another version has the same there."""
+"""The record of what runs have used, and the test whether today's files would give them the same.
+
+Reuse, checkpoints, archives and `--watch` all ask which files some runs depend on. They read the answer
+through `UsedFiles`. Each result and each checkpoint stores its part under two keys:
+
+    "used":   {"all": "9f2c…", "seen": "41d0…", "paths": ["rate.csv", "stop.txt"], "trees": ["data"],
+               "modules": ["helper"], "import_folders": ["."]}
+    "inputs": {"/shared/prices.csv": "77ab…"}
+
+`used` is a `Record`. It is about the files that the run's version covers. The lists are a `Use`: this run
+has asked for `rate.csv` and `stop.txt`, has listed `data`, and has imported `helper`. `all` is a hash of
+the whole version, and `seen` is a hash of what the version had in those places. Another version *agrees*
+with the record if it gives the same `all` or the same `seen`. A new `plot.py` changes only `all`, so the
+run stays valid. A new `stop.txt` or `data/b.csv` changes `seen`. That is why the record names places, and
+not the files that were read: a result also depends on what the run did not find.
+
+`inputs` has a hash for each file that the run needed beyond its version (see `manifest.py`). No version
+describes these files, so they are compared with the disk.
+
+A record can say less. If a run has started code whose files Python cannot see, such as a shell script,
+the run is *unobserved*: its record has only `all`, and any change of the version counts. Results of early
+releases have no `used` at all. They get an empty record, which neither agrees with a version nor
+contradicts one.
+
+`user_models/usage.py` makes a record, and `user_models/stored_use.py` reads records from the ledger.
+"""
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 import unicodedata
@@ -9,20 +35,94 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from functools import cached_property
-from pathlib import PurePath
+from pathlib import Path, PurePath
 from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.version import Kind, Version
 
 Record = Mapping[str, Any]
-"""What is stored with a run: the hash `all` of its version. If its use is known, also the fields of
-`Use`, and the hash `seen` of that part of the version."""
+"""What a run stores under `used`: the hash `all`, and if it was observed, `seen` and a `Use`."""
 DIGITS = 24
 MODULE_SUFFIXES = (".py", ".pyc", ".so")
 PACKAGE_RECORDS = (".dist-info/", ".egg-info/")
 MAX_PATHS = 100
 """A run that uses more counts as using their folders, so that its record stays small."""
+
+
+@dataclass(frozen=True)
+class UsedFiles:
+    """What one run or many runs have used, in their version and beyond it.
+
+    >>> one = {"used": {"all": "9f", "seen": "41", "paths": ["a.csv"]}, "inputs": {"../b.csv": "77"}}
+    >>> used = UsedFiles.of([one, one])
+    >>> [sorted(use.paths) for use in used.uses], used.inputs, used.has_unobserved
+    ([['a.csv']], {'../b.csv': '77'}, False)
+    >>> UsedFiles.of([one, {"used": {"all": "9f"}}]).has_unobserved
+    True
+    """
+
+    records: tuple[Record, ...]
+    """Each distinct record once. Most runs of an experiment have the same."""
+    inputs: dict[str, str]
+    """The hash of each input beyond the version, as the last run found it."""
+    disputed: frozenset[str]
+    """The inputs for which the runs have different hashes."""
+
+    @classmethod
+    def of(cls, runs: Iterable[Mapping[str, Any]]) -> UsedFiles:
+        """Read the details of results, or the fields of checkpoints, of any release."""
+        records: dict[str, Record] = {}
+        inputs: dict[str, str] = {}
+        disputed = set()
+        for run in runs:
+            record = run.get("used") or {}
+            records[json.dumps(record)] = record
+            for name, found in (run.get("inputs") or {}).items():
+                if inputs.get(name, found) != found:
+                    disputed.add(name)
+                inputs[name] = found
+        return cls(tuple(records.values()), inputs, frozenset(disputed))
+
+    @property
+    def uses(self) -> set[Use]:
+        """The uses of the runs that were observed."""
+        return {use for use in map(Use.of, self.records) if use is not None}
+
+    @property
+    def has_unobserved(self) -> bool:
+        """Whether a run may have used any file of its version, since its record names no places."""
+        return any("seen" not in record for record in self.records)
+
+    def agrees_with(self, contents: Contents) -> bool:
+        """Return whether there are runs, and each is known to find the same in this version."""
+        return bool(self.records) and all(map(contents.agrees_with, self.records))
+
+    def contradicts(self, contents: Contents) -> bool:
+        """Return whether a run has used, or may have used, something that differs in this version.
+
+        A run without a record contradicts nothing. Its release has reused runs only for equal files, so
+        it was made with the very files from which its code hash was computed.
+        """
+        return any(record and not contents.agrees_with(record) for record in self.records)
+
+    def files_in(self, contents: Contents) -> set[str]:
+        """Return the files of a version on which the runs may depend."""
+        names = {name for use in self.uses for name in contents.files_of(use)}
+        if self.has_unobserved:
+            names.update(contents.version.files)
+        return names
+
+    def changed_inputs(self, start: Path) -> dict[str, str]:
+        """Return today's hash of each input that a run has found otherwise. Names begin at `start`."""
+        today = {name: fingerprint(absolute(name, start)) for name in self.inputs}
+        return {
+            name: now
+            for name, now in today.items()
+            if now != self.inputs[name] or name in self.disputed
+        }
 
 
 @dataclass(frozen=True)
@@ -34,13 +134,13 @@ class Use:
     trees: frozenset[str] = frozenset()
     """Folders with all that is in them."""
     modules: frozenset[str] = frozenset()
-    """Names that it tried to import."""
+    """Names that the run has tried to import."""
     import_folders: frozenset[str] = frozenset()
-    """Where Python searched for them."""
+    """The folders in which Python has searched for modules."""
 
     @classmethod
     def of(cls, record: Record) -> Use | None:
-        """Return the use in a record, or None if it is unknown."""
+        """Return the use in a record, or None if the run was not observed."""
         if "seen" not in record:
             return None
         return cls(*(frozenset(record.get(field.name, ())) for field in fields(cls)))
@@ -49,7 +149,10 @@ class Use:
         return Use(*(getattr(self, f.name) | getattr(other, f.name) for f in fields(self)))
 
     def shortened(self) -> Use:
-        """Return a use that includes this one, and has few paths."""
+        """Return a use that includes this one, and has at most `MAX_PATHS` paths and trees.
+
+        What lies in a folder is replaced by its top folder. If that is not enough, the use is the tree ".".
+        """
         if len(self.paths) + len(self.trees) <= MAX_PATHS:
             return self
         paths, trees = ({n for n in names if "/" not in n} for names in (self.paths, self.trees))
@@ -60,7 +163,10 @@ class Use:
 
 
 class Contents:
-    """A version, arranged to look up what a run used. Some file systems ignore case, so this does."""
+    """A version, arranged to look up what a run has used.
+
+    Names are compared without case. On some file systems, `open("RATE.csv")` reads `rate.csv`.
+    """
 
     def __init__(self, version: Version) -> None:
         self.version = version
@@ -78,11 +184,13 @@ class Contents:
         """Return whether a run with this record would find the same in this version."""
         if record.get("all") == self.hash:
             return True
-        return (use := Use.of(record)) is not None and record["seen"] == self._seen(use)
+        use = Use.of(record)
+        return use is not None and record["seen"] == self._seen(use)
 
     def files_of(self, use: Use) -> set[str]:
         """Return the files on which a run with this use depends."""
         found = {*self.version.required}
+        # Importing a module executes the `__init__.py` of each package above it.
         packages = {f"{folder}/__init__.py" for name in found for folder in PurePath(name).parents}
         for name in map(_folded, {*use.paths, *use.trees, *use.import_folders, *packages}):
             found.update(self._files.get(name.removeprefix("./"), ()))
@@ -96,6 +204,7 @@ class Contents:
         return found
 
     def _seen(self, use: Use) -> str:
+        """Hash the libraries, the used files, which of the sought folders exist, and where links lead."""
         meanings, asked = self.version.meanings, {*map(_folded, use.paths | use.trees)}
         packages = {
             os.path.normpath(f"{folder}/{name}")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -18,7 +17,7 @@ from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import version_of
-from quorumlab.sim_core.versions.use import Contents, Use
+from quorumlab.sim_core.versions.use import Contents, UsedFiles
 from quorumlab.sim_core.versions.version import Version
 
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
@@ -59,13 +58,8 @@ class Inputs:
 
     def read_runs(self, rows: Sequence[RunRow]) -> None:
         """Take what the runs have used. One without a record may have used anything."""
-        records = {json.dumps(row.details.get("used", {})) for row in rows}
-        names = {name for row in rows for name in row.details.get("inputs", ())}
-        self._of_runs = set()
-        for version in self._versions:
-            for record in records:
-                self._of_runs.update(_used(version, Use.of(json.loads(record))))
-            self._of_runs |= {absolute(name, version.start) for name in names}
+        used = UsedFiles.of(row.details for row in rows)
+        self._of_runs = {path for version in self._versions for path in _places(version, used)}
 
     def count_restart(self, saved: Sequence[Path]) -> None:
         """Note which files have stopped a round: none, if it has come to its answer."""
@@ -84,10 +78,11 @@ class Inputs:
         return any(is_delivered(DeliveryRecord(each.workspace), path) for each in self._versions)
 
 
-def _used(version: Version, use: Use | None) -> Iterator[Path]:
-    names = version.files if use is None else Contents(version).files_of(use)
-    yield from (version.root / name for name in names)
-    if use is not None:  # a file may be added where the run has looked for one
+def _places(version: Version, used: UsedFiles) -> Iterator[Path]:
+    """Yield the places at which a save could change the results of some runs."""
+    yield from (version.root / name for name in used.files_in(Contents(version)))
+    yield from (absolute(name, version.start) for name in used.inputs)
+    for use in used.uses:  # a file may be added where a run has looked for one
         yield from (version.root / name for name in use.trees)
         yield from (version.root / name for name in use.paths if not (version.root / name).exists())
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from quorumlab.sim_core.user_models import reuse
 from quorumlab.sim_core.versions import use
 from quorumlab.sim_core.versions.checkout import Checkout
 from tests.integration.sim_core.versions.test_unused_files import (
@@ -213,9 +214,7 @@ def test_run_of_a_command_at_the_same_time_is_not_shared(monkeypatch):
     run("m.py:f", "parameters.name=b")
     write({"b.txt": "2"})
     with monkeypatch.context() as patch:  # as if it had looked at the ledger before that run ended
-        patch.setattr(
-            "quorumlab.sim_core.user_models.reuse._Codes.trusted", lambda *_: (earlier, {})
-        )
+        patch.setattr(reuse._Chooser, "end_of_chain", lambda *_: reuse._Choice(earlier, {}))
         run("m.py:f", "parameters.name=b", "experiment.name=late")
     assert numbers("late") == [2]
 
