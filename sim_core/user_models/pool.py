@@ -11,9 +11,7 @@ from quorumlab.sim_core.user_models.loaded_model import SPARES, LoadedModel, key
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.settings import ExternalSettings
-from quorumlab.sim_core.user_models.shared_libraries import (
-    Offer,
-)
+from quorumlab.sim_core.user_models.shared_libraries import Offer
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version
 
@@ -41,7 +39,8 @@ def loaded_model_of(settings: ExternalSettings) -> LoadedModel:
     if loaded is None or loaded.checkout.version.id != settings.frozen:
         store = VersionStore(settings.workspace)
         version = store.version(settings.frozen)
-        adopt(loaded := LoadedModel(settings, version, store), version)
+        loaded = LoadedModel(settings, version, store)
+        adopt(loaded, version)
     return loaded
 
 
@@ -96,5 +95,5 @@ def described(loaded: LoadedModel) -> Description:
             f"{loaded.program}: {error}",
             code="model-not-loaded",
             subjects=(loaded.program,),
-            advice=advice * is_missing,
+            advice=advice if is_missing else "",
         ) from error

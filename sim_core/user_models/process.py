@@ -201,10 +201,10 @@ class ModelProcess:
                     self._growth_mb = response["rss_mb"] - self._first_mb
                 if finished:
                     return
-            code = self._process.wait()
-            self.has_crashed = code < 0 and not self._is_closed
-            cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
-            if code == -signal.SIGKILL:
+            exit_code = self._process.wait()
+            self.has_crashed = exit_code < 0 and not self._is_closed
+            cause = f"exit code {exit_code}" if exit_code >= 0 else signal.Signals(-exit_code).name
+            if exit_code == -signal.SIGKILL:
                 cause += " (sent by a user, or because memory ran out)"
             raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
         except RunFailed:
@@ -262,8 +262,8 @@ class ModelProcess:
         """Return the resident memory of the process and its descendants, in MiB."""
         rss = 0
         with suppress(psutil.NoSuchProcess):
-            worker = psutil.Process(self._process.pid)
-            for process in (worker, *worker.children(recursive=True)):
+            first = psutil.Process(self._process.pid)
+            for process in (first, *first.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
                     rss += _own_bytes(process)
         return rss / MIB

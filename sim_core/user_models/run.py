@@ -186,14 +186,14 @@ class ExternalRun(SeparateProcess):
                 appended=delivered,
                 why_started_over="",
             )
+        isolation_seconds = 0.0 if self._settings.isolation else done.get("isolation_seconds", 0.0)
         return [
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
                 state=None if saved is None else saved.arrays(),
                 metrics=by_name(tables, self._first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
-                isolation_seconds=done.get("isolation_seconds", 0.0)
-                * (not self._settings.isolation),
+                isolation_seconds=isolation_seconds,
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
                 files=collected.files,

@@ -127,7 +127,8 @@ class Delivery:
         """Yield a sentence for each thing that went otherwise than in a plain loop."""
         kept = f"Each run's own files are in {self._workspace / 'run_files'}"
         for reason, names in self._left.items():
-            yield f"Not delivered, because {reason}: {listed([*names])}. {kept * (reason != LOST)}"
+            where = "" if reason == LOST else kept
+            yield f"Not delivered, because {reason}: {listed([*names])}. {where}"
         if self._replaced:
             yield (
                 f"Outputs replaced your {listed([*self._replaced])}. "

@@ -193,7 +193,8 @@ def _list(
                 if target != project.workspace and not folder.resolve().is_relative_to(target):
                     listing.folders.add(path)
                     pending.append(path)
-                    n_entries += name not in uncounted
+                    if name not in uncounted:
+                        n_entries += 1
             if n_entries > MAX_FILES or n_bytes > MAX_PROJECT_BYTES:
                 return None
     return listing

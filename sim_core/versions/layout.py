@@ -63,11 +63,14 @@ class LayoutBuilder:
                 status = path.lstat()
                 kind = self._kind(path, status.st_mode)
                 found[path] = self._entry(path, kind, status.st_mode)
-                pending += self._children(path) if kind == Kind.FOLDER else []
+                if kind == Kind.FOLDER:
+                    pending += self._children(path)
             except FileNotFoundError:  # another program has just removed it
                 continue
             if kind in (Kind.FILE, Kind.FOLDER):
-                n_entries, n_bytes = n_entries + 1, n_bytes + status.st_size * (kind == Kind.FILE)
+                n_entries += 1
+                if kind == Kind.FILE:
+                    n_bytes += status.st_size
                 if n_entries + len(pending) > MAX_ENTRIES or n_bytes > MAX_BYTES:
                     return False
         self.entries |= found

@@ -143,4 +143,4 @@ def repeated_header(output: Output, source: Path, path: Path) -> int:
     is_table = path.suffix in (".csv", ".tsv") and (not second or NUMBER.search(second))
     if is_names and (is_table or output.was_looked_for):
         return len(first)
-    return len(codecs.BOM_UTF8) * first.startswith(codecs.BOM_UTF8)
+    return len(codecs.BOM_UTF8) if first.startswith(codecs.BOM_UTF8) else 0

@@ -151,10 +151,15 @@ def differences(old: Version, new: Version) -> list[str]:
 def file_differences(old: Version, new: Version) -> list[str]:
     """Return the files that were added, changed or removed, whether or not a run used them."""
     before, after = old.meanings, new.meanings
-    return [
-        f"{name} {'added' if name not in before else 'changed' if name in after else 'removed'}"
-        for name in _differing(before, after)
-    ]
+    changes = []
+    for name in _differing(before, after):
+        if name not in before:
+            changes.append(f"{name} added")
+        elif name in after:
+            changes.append(f"{name} changed")
+        else:
+            changes.append(f"{name} removed")
+    return changes
 
 
 def library_differences(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:

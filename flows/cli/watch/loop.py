@@ -119,7 +119,8 @@ class Watch:
         try:
             with spare_workers() as start_workers:
                 while True:
-                    if is_over := self._round():
+                    is_over = self._round()
+                    if is_over:
                         self._made.thin_out(self._console)
                     start_workers(self._preparations)
                     for prepare in self._preparations:
