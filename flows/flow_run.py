@@ -46,9 +46,9 @@ from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
-from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.name import NamedPlan
 from quorumlab.tasks.outcome import Outcome

@@ -16,7 +16,8 @@ from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.system.machine.fault_points import fault_point
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.mlflow.client import SQLITE, patiently
-from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES, describe_experiment
+from quorumlab.tasks.mlflow.content import MAX_POINTS, MAX_REPLICATES
+from quorumlab.tasks.mlflow.descriptions import describe_experiment
 from quorumlab.tasks.mlflow.messenger import Messenger, ending_if_stopped
 from quorumlab.tasks.mlflow.parcel import Parcel
 from quorumlab.tasks.mlflow.runs import Published, Written, job_of, publish_experiment

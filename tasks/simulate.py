@@ -39,6 +39,7 @@ from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
+from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batches import Adaptation, Batch
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
@@ -51,7 +52,6 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
-from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.profilers import with_profiler

@@ -25,7 +25,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.conclusion import reading_method
+from quorumlab.sim_core.methods.choice import questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import expect_known, listed
@@ -332,7 +332,7 @@ class Results(RunData, ResultCharts):
                 so_far = so_far.with_records(with_expressions(ledger, so_far.records, metrics))
                 expect_named(ledger, so_far.records, metrics)
         question = replace(question, percentiles=tuple(percentiles) or question.percentiles)
-        report = reading_method(self.config).answer(so_far, question).comparison
+        report = questions_of(self.config).answer(so_far, question).comparison
         assert report is not None
         return report
 

@@ -44,16 +44,15 @@ lists the further parts that a kind of study may replace.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar
+from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.methods.history import History, Round, stored_round
+from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.runs.plan import Point, result_relevant
 from quorumlab.sim_core.runs.point_values import flatten
-from quorumlab.sim_core.runs.run_row import RunRow
 
 STEPS = "simulation.steps"
 
@@ -86,7 +85,7 @@ class Traits:
 class Method(ABC):
     """Says what identifies a study, what runs next, when it is complete, and what it found."""
 
-    traits: ClassVar[Traits] = Traits()
+    traits: Traits = Traits()
 
     def __init__(self, config: ExperimentConfig) -> None:
         self.config = config
@@ -125,7 +124,3 @@ class Method(ABC):
     @abstractmethod
     def conclude(self, so_far: History) -> Findings:
         """Return what the runs show. Some runs may be missing. The engine adds their warnings."""
-
-    def stored_round(self, points: Sequence[Point], rows: Iterable[RunRow]) -> Round:
-        """Call `history.stored_round`, for the command `replay`. No kind of study overrides this."""
-        return stored_round(points, rows, is_sample=self.traits.is_sample)

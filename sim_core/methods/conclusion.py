@@ -7,15 +7,13 @@ from dataclasses import replace
 
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
 from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.base import Method
-from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
+from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.history import History
-from quorumlab.sim_core.methods.questions import Questions
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -53,8 +51,3 @@ def inherited_warnings(found: Findings, name: str) -> list[Doubt]:
     if found.draws is None:
         warnings.append(Doubt(NO_FIT, "there is no valid fit any more", advice="Repeat it"))
     return [replace(w, message=f"in the calibration {name}, {w.message}") for w in warnings]
-
-
-def reading_method(config: ExperimentConfig) -> Questions:
-    """Call `choice.questions_of`, for `quorumlab compare` and `Results.report`."""
-    return questions_of(config)

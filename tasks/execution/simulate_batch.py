@@ -59,8 +59,6 @@ from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
-__all__ = ["BatchContext", "load_checkpoint", "simulate_batch"]
-
 LOG = logging.getLogger("quorumlab.runs")
 FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
 COMPILING = (

@@ -41,7 +41,6 @@ from quorumlab.tasks.mlflow.curves import (
     mean_curves,
     system_metrics,
 )
-from quorumlab.tasks.mlflow.descriptions import describe_experiment as describe_experiment
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
 from quorumlab.tasks.mlflow.names import OWN, RESULT, STARTED, first_result, settings_of
 from quorumlab.tasks.outcome import Outcome

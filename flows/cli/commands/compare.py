@@ -67,7 +67,7 @@ def compare_experiments(
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.counts import model_versions
     from quorumlab.sim_core.ledger.row_checks import readable_config
-    from quorumlab.sim_core.methods.conclusion import reading_method
+    from quorumlab.sim_core.methods.choice import questions_of
     from quorumlab.sim_core.methods.history import History
     from quorumlab.tasks.report.origin import origin_of
 
@@ -78,7 +78,7 @@ def compare_experiments(
     records: list[RunRecord] = []
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
-    methods = {name: reading_method(config) for name, config in configs.items()}
+    questions = {name: questions_of(config) for name, config in configs.items()}
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
     metrics, of_tables = with_tables(ledger, names, metrics, group)
@@ -97,7 +97,7 @@ def compare_experiments(
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
-        records += _relabelled(methods[name].comparable(runs[name], name), prefix)
+        records += _relabelled(questions[name].comparable(runs[name], name), prefix)
     first, *others = (experiment.config for experiment in experiments.values())
     provenance = Provenance.of(stored_model(first["model"]))
     changes = [
@@ -129,7 +129,7 @@ def compare_experiments(
     if len(names) == 1:
         # One experiment has all the metrics that it names, so its means are known already.
         so_far = History(ledger, experiments[names[0]], found[names[0]])
-        page = methods[names[0]].answer(so_far, question)
+        page = questions[names[0]].answer(so_far, question)
     else:
         page = compared(ledger, labels, records, question, configs[names[0]].output.time)
     report, title = page.comparison, ", ".join(names)

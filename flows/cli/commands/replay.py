@@ -39,6 +39,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import stored_round
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.records.checks import (
@@ -234,7 +235,7 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     """Return a stored run as this release would plan it, but with its stored key."""
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
-    asked = method_of(config).stored_round(points, [row])
+    asked = stored_round(points, [row], is_sample=method_of(config).traits.is_sample)
     plan = plan_runs(*renewed(config, points), asked.counts, asked.draws, asked.first)
     return replace(plan.runs[-1].spec, run_key=row.run_key)
 

@@ -13,7 +13,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.prose import Cited, Sentence, joined
-from quorumlab.sim_core.methods.base import Method, Traits
+from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
 from quorumlab.sim_core.methods.wording import on_replicates
@@ -26,10 +26,9 @@ from quorumlab.sim_core.runs.plan import Point
 class UntilMethod(Method):
     """Follows `experiment.until`. The answer is that of the design."""
 
-    traits = Traits(explores=False)
-
     def __init__(self, design: Method) -> None:
         super().__init__(design.config)
+        self.traits = replace(design.traits, is_adaptive=True)
         assert self.config.experiment.until is not None
         self._design, self._until = design, self.config.experiment.until
 

@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.model_process.probe.runs import SCRIPT
-from quorumlab.sim_core.user_models.model_process.protocol import WORKER
+from quorumlab.sim_core.user_models.model_process.protocol import PACKAGE_FOLDER
 from quorumlab.sim_core.user_models.speed.stacks import Frame, Stack
 
 COMPREHENSIONS = ("<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>")
 """They count for the function around them."""
 LIBRARIES = re.compile(r".*/(site|dist)-packages/")
 TOP_LEVEL = "<module>"
-CLOCK = f"{WORKER}/probe/clock.py"
+CLOCK = f"{PACKAGE_FOLDER}/probe/clock.py"
 
 
 class Source(NamedTuple):
@@ -52,7 +52,7 @@ class Frames:
             name = full and full.rpartition(".")[2]  # only some versions of Python know the rest
             if file == CLOCK:
                 return ()
-            if file != SCRIPT and not file.startswith(WORKER):
+            if file != SCRIPT and not file.startswith(PACKAGE_FOLDER):
                 frame = self.frame(file, line, name)
                 if name in COMPREHENSIONS and frames and frames[-1].whole == frame.whole:
                     frames.pop()

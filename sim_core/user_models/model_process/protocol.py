@@ -19,7 +19,6 @@ Values = dict[str, Any]
 STDLIB = str(Path(os.__file__).parent)
 PACKAGE_FOLDER = str(Path(__file__).parent)
 """The folder of this package. Its files are neither the model's nor a library's."""
-WORKER = PACKAGE_FOLDER
 MAX_LINE_BYTES = 2**30
 """Limit of one answer."""
 PRINTED = 2

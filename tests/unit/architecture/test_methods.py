@@ -19,7 +19,7 @@ def members(owner: type) -> set[str]:
 
 def test_method_has_three_required_members_and_few_others():
     assert Method.__abstractmethods__ == REQUIRED
-    assert members(Method) - {"stored_round"} == REQUIRED | OPTIONAL
+    assert members(Method) == REQUIRED | OPTIONAL
 
 
 @pytest.mark.parametrize("kind", [*KINDS, UNTIL], ids=lambda kind: kind.method.__name__)
