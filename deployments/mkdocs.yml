@@ -121,7 +121,6 @@ nav:
       - guides/validation.md
       - guides/project.md
       - guides/speed.md
-      - explanation/adapter.md
   - Operation:
       - guides/services.md
       - guides/mlflow.md
@@ -166,9 +165,11 @@ nav:
   - Appendix:
       - appendix/accuracy.md
       - appendix/performance.md
-      - appendix/faults.md
   - Project:
       - README: project/readme.md
       - Changes: project/changelog.md
       - Contributing: project/contributing.md
+      - contributors/tests.md
+      - contributors/faults.md
+      - contributors/speed.md
       - Security: project/security.md
