@@ -1,1 +1,37 @@
-"""Versions of a user's project: what they cover, where they are kept, and copies to run them in."""
+"""What happens to a user's files: versions of the project, private copies to run in, and delivery.
+
+A user's model reads and writes files as it likes. If its runs worked in the user's folder, parallel runs
+would overwrite each other's files, an edit would reach the middle of an experiment, and nobody could say
+later which files a result came from. This package prevents all three, and still leaves the outputs where
+a plain loop would leave them.
+
+Terms:
+
+- The *project* is the user's folder. A *version* is the project at one moment: a hash for each file that
+  it *covers*, the libraries, and the content of the files that may be stored.
+- A file's *meaning* is the hash of what can affect a result. For Python, comments do not count.
+- A version's `id` (`frozen` in the settings) names its exact files. Its *code hash* (`code`) is part of
+  the run keys. Versions with the same code hash share their runs.
+- A *private copy* (`Checkout`) is a temporary folder with a version's files, in which runs work.
+- An *output* is what a run has made or changed in that copy. *Delivery* puts it into the project.
+
+The order of events:
+
+1. The driver freezes the project. `mentions.py` finds what the model's code imports or names, `freeze.py`
+   decides what is covered and stored, and `layout.py` what a private copy holds. The result is a `Version`
+   (`version.py`), which `store.py` keeps. `user_models/reuse.py` chooses its code hash.
+2. A worker makes a private copy (`checkout.py`), and executes a run there.
+3. The worker records what the run has used: of the version (`use.py`), and beyond it (`manifest.py`). It
+   collects the outputs (`collection.py`), warns of `conflicts.py`, and resets the copy for the next run.
+4. The driver marks the outputs as pending (`pending.py`), and writes the result to the ledger. Then
+   `delivery.py` decides which outputs may be written, and `placing.py` writes them.
+5. `written.py` remembers that these files are outputs, so that step 1 of the next command leaves them out.
+
+For example, `model.py` reads `rate.csv` and writes `out.csv`. The version covers `model.py` and `rate.csv`.
+If the user edits `rate.csv` during a sweep, the remaining runs still read the stored content. Each run
+writes its own `out.csv`, which the workspace keeps under `run_files/`, and the project ends up with the
+last run's. The next command does not take `out.csv` for a new input, and so can reuse the runs.
+
+This package is not part of `user_models/`, because `tasks/` calls delivery, which needs nearly all of it,
+and the engine must not import a model's package.
+"""

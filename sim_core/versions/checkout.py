@@ -1,4 +1,30 @@
-"""A private copy of a version, in which one process executes its runs one after the other."""
+"""A private copy of a version, in which one model's process executes its runs one after the other.
+
+Every run must start from the same files, and none may harm the user's. Copying the project for each run
+would take longer than many runs do. So the copy is made once, and after each run only what that run has
+touched is put back.
+
+The copy mirrors the project's whole path, so that relative paths lead where they do by hand. For the
+project `/home/ann/sir`, it looks like this:
+
+    TOP/__pycache__/            quorumlab's own files (`own_folder`)
+    TOP/home/ann/sir/           `root`, with the entries of the layout (`layout.py`)
+    TOP/home/ann/data           a link to /home/ann/data, like every other neighbour of these folders
+
+A run that writes `out.csv` or `../new.csv` writes into the copy. One that writes `../data/x.csv`, or to an
+absolute path, reaches the user's own folder, as it would in a plain loop.
+
+The order of events:
+
+1. `Checkout` places each entry, and keeps its *stamp*: its mode, inode, size and times.
+2. `edit` gives the files that hold parameters their content for the next run.
+3. After the run, `changes` compares the stamps. That finds the files of any program, also of one in R or
+   C that no Python could watch. `read_files` learns from access times which files were read.
+4. `reset` removes what is new, and places again what was changed or removed.
+
+The copy has real files, and no links to the user's, because a run would write through a link, hard or
+symbolic. An overlay mount would avoid the copying, but needs rights that many machines deny.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +58,7 @@ MAX_NEIGHBOURS = 5_000
 LONG_AGO_NS = 10**18
 """The time of change of folders and of access of files, so that a change shows on any clock."""
 CLOCK_TICK_NS = 20_000_000
+"""A placed file is at least this old, so that a write in the same tick of the clock changes its time."""
 
 
 class Stamp(NamedTuple):
@@ -78,16 +105,19 @@ class Checkout:
         self.own_folder = self.top / BYTECODE
         """For quorumlab's files. Like all bytecode, it is no output and stays between runs."""
         self.project, self.start = store.root_of(version), store.start_of(version)
+        """The user's own project and working folder."""
         self.root, self.cwd = self.mirrored(self.project), self.mirrored(self.start)
+        """The same two folders in the copy."""
         self.covered = {str(self.root / name): name for name in version.files}
         """The names of the version's files, by their paths in the copy."""
         self.has_all_copies = all(file.is_copied for file in version.files.values())
         self.has_links = bool(version.names_of(Kind.LINK))
         self.first: dict[Path, Content] = {}
+        """What a run finds in each file when it starts."""
         self.sources: dict[Path, Stamp | None] = {}
         """The files that were copied from the project itself, with the stamps of their originals."""
         self.differing: set[Path] = set()
-        """Those of them that the version covers, and that had changed when they were copied."""
+        """The `sources` that the version covers, and that had changed when they were copied."""
         self.held: set[Path] = set()
         """Files that the model keeps open to append to. A reset shortens them in place."""
         self.was_untouched = False
@@ -95,9 +125,9 @@ class Checkout:
         self._entries: dict[Path, dict[str, Entry]] = defaultdict(dict)
         self._files: dict[Path, File] = {}
         self._stamps: dict[str, dict[str, Stamp]] = {}
-        """By folder and name. The empty name stands for the folder itself."""
+        """The stamps of what was placed, by folder and name. The empty name stands for the folder itself."""
         self._watched: list[tuple[str, Stamp]] | None = None
-        """The same by path, without links: to change one, a run must change its folder."""
+        """The stamps by path, without those of links: to change a link, a run must change its folder."""
         self._from_import: dict[Path, bytes] = {}
         self._edited: dict[Path, bytes] = {}
         self._are_stamps_saved = False
@@ -183,7 +213,7 @@ class Checkout:
         """
         try:
             for path in list(self._touched(str(self.top))):
-                path.parent.chmod(0o700)
+                path.parent.chmod(0o700)  # the folder may be write-protected
                 self._reset_entry(path)
                 self._finish_folder(path.parent)
         except OSError as error:
@@ -217,7 +247,7 @@ class Checkout:
         return sorted(os.path.relpath(path, self.cwd) for path in present if self.is_unread(path))
 
     def release(self) -> None:
-        """Let the next `reset` treat the held files as any others, since their process has ended."""
+        """Let the next `reset` treat the held files like all other files, since their process has ended."""
         for path in self.held:
             if self.is_private(path) and path.is_file():
                 os.utime(path)
@@ -309,7 +339,7 @@ class Checkout:
             size = path.write_bytes(self._edited[path])
             self.first[path] = Content(size, hashlib.sha256(self._edited[path]).hexdigest())
             modified_ns = time.time_ns()  # newer than what a build tool has made of the original
-        elif file is not None and file.is_copied:
+        elif file is not None and file.is_copied:  # the stored content, whatever the project has
             size = path.write_bytes(self._store.content(file.sha256))
             self.first[path], modified_ns = Content(size, file.sha256), file.modified_ns
         elif os.path.isfile(original) and os.access(original, os.R_OK):
@@ -317,6 +347,7 @@ class Checkout:
             with reading(original) as source, path.open("wb") as target:
                 shutil.copyfileobj(source, target, 2**20)
                 modified_ns = original.stat().st_mtime_ns
+            # The hash of a large original is cached, but holds only if nobody wrote meanwhile.
             is_steady = stamp_of(original) == self.sources[original]
             sha256 = sha256_of(original if is_steady else path)
             self.first[path] = Content(path.stat().st_size, sha256)

@@ -1,4 +1,14 @@
-"""Collect the outputs of a run from its private copy."""
+"""Collect the outputs of a run from its private copy.
+
+`Checkout.changes` says which paths differ after the run. Delivery needs to know more about each, and only
+the worker can tell, while it still has the copy:
+
+- Was the file written anew, or appended to? Of an appended file, only the run's own part is the output,
+  so that ten runs which each add a row to `log.csv` deliver ten rows.
+- May later runs see the file (`Output.hiding`)? A file that the run has read is also an input, and is
+  never hidden. Any other is hidden, so that it does not make a new version (`written.py`).
+- What did the run find at that path (`Output.before`)? Delivery refuses to replace a later edit.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +67,8 @@ def _with_content(
     is_appended = how == "a" and keeps_beginning
     offset = beginning.size if is_appended else 0
     is_read = str(path) in opened.read
+    # Where Python has not seen the writing, it has not seen a reading either. The file's access time, or
+    # a beginning that was kept, then suggests one.
     may_be_read = file is not None and not is_observed and (has_grown or not is_unread)
     output = replace(
         output,

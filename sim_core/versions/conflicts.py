@@ -51,7 +51,7 @@ def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[Do
 
 
 def _mark(*key: str) -> Path:
-    """Return the place of an empty file by which the processes of a machine tell each other."""
+    """Return the place of an empty file whose time tells other processes when a writer has ended."""
     folder = private_folder() / "written"
     folder.mkdir(exist_ok=True)
     return folder / content_hash(list(key))

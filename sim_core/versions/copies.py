@@ -1,7 +1,7 @@
 """The temporary folders that hold private copies. Each is locked while its process lives.
 
-They follow the rules of `folders/temporary.py`. But the host is named by their parent and not by
-themselves, because checkpoints have their names.
+They follow the rules of `system/folders/temporary.py`, with one difference. The machine's name is in the
+name of their parent folder, and not in their own, because checkpoints contain the names of copies.
 """
 
 from __future__ import annotations

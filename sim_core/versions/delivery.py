@@ -1,4 +1,30 @@
-"""Put the outputs of runs at their usual paths. Nothing else in quorumlab writes there."""
+"""Put the outputs of runs at their usual paths. Nothing else in quorumlab writes there.
+
+Runs work in private copies, but users expect `out.csv` in their folder, as after a plain loop. Delivery
+puts it there, under three rules: each output arrives once, each file is whole at any moment, and no work
+of the user's is lost. The driver delivers, and workers never do. One process and one lock are then enough
+for every executor, also for a cluster whose nodes do not share the user's folder.
+
+The order of events, for one run:
+
+1. The driver stores the run's files under `run_files/`, and marks them as pending (`pending.py`).
+2. The ledger gets the result. Only then `Delivery.deliver` starts, so a failed run delivers nothing.
+3. `_is_due` leaves an output out if writing could do harm: the user's file is write-protected, is an open
+   database, or lies behind a link. The output stays in the workspace, and a warning says why.
+4. `_make_way` looks at the file that would be replaced. An earlier output is simply replaced. A file of
+   the user's is first kept under `replaced/`. One that the user has changed since the run began stays.
+5. `placing.py` writes the file, or appends the run's part. Before the file appears, `_remember` records
+   that it is an output (`written.py`).
+
+Each step is announced in a journal before it is taken. If the command is killed, the next delivery reads
+that journal and completes the work, without appending a row twice.
+
+For example, the user has an `out.csv` of their own, and two runs each write `out.csv` and append a row to
+`log.csv`. Afterwards the folder has the `out.csv` of the run that was delivered last, and a `log.csv` with
+both rows. The user's old file is in `workspace/replaced/`, and each run's own is in `workspace/run_files/`.
+
+A deletion is never delivered, because a wrong guess would destroy data, and a leftover file destroys none.
+"""
 
 from __future__ import annotations
 
@@ -42,6 +68,7 @@ EXTENDED = "extended "
 FOLDER = "folder"
 """Stands for the content of a folder."""
 RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
+"""After these errors of the disk, the outputs stay pending, so that a later command delivers them."""
 
 CHANGED = "your file changed while the run was going"
 PROTECTED = "it is write-protected"
@@ -150,7 +177,7 @@ class Delivery:
             )
 
     def _complete_interrupted(self) -> None:
-        """Finish the delivery of a process that was stopped, before any other changes its files."""
+        """Finish the delivery of a process that was stopped, before another delivery changes its files."""
         if not (steps := self.record.announced()):
             return
         for path in self.record.temporary_files():
@@ -209,6 +236,7 @@ class Delivery:
         if not self._start(run.outputs.version).is_dir():
             raise _Left(NO_FOLDER)
         is_kind = {"folder": stat.S_ISDIR, "link": stat.S_ISLNK}.get(output.kind, stat.S_ISREG)
+        # The run wrote into a real folder of its copy. A link here would lead to some other place.
         if os.path.realpath(path.parent) != str(path.parent) or (found and not is_kind(found.mode)):
             raise _Left(NOT_A_FILE)
         if output.kind == "folder":
@@ -271,6 +299,7 @@ class Delivery:
             return  # otherwise the model would have seen it by hand, and might have added to it
         if output.kind == "link":
             raise _Left(NOT_A_FILE)
+        # If the run found no file here, as with a hidden output, only the time can show a later edit.
         is_as_found = (
             content == output.before if output.before else found.changed_ns < self._began_ns
         )
@@ -310,6 +339,7 @@ class Delivery:
         if output.hiding == "always":
             content = ANY_CONTENT
         elif path.suffix == ".py" and output.has_content:
+            # `History` compares fingerprints, and that of a Python file is not the hash of its bytes.
             content = fingerprint(run.files / output.stored_name)
         record, replaced = self._written(run.outputs.writer), version.meanings.get(name)
         record.add_output(name, content, replaced)

@@ -1,4 +1,12 @@
-"""Hashes of a model's inputs: files, folders and patterns."""
+"""Hashes of a model's inputs: files, folders and patterns.
+
+A *fingerprint* stands for what a model would find at a path. For a Python file, that is its code without
+comments and docstrings. For a folder or a pattern, it is the names and fingerprints of the files. Where
+there is nothing, it is `MISSING`, so that a file which appears is a change too.
+
+Inputs are hashed again for every run, so a hash is remembered for as long as the file keeps its inode,
+size and times. A file that was changed in the last two seconds is always read (`SETTLED_NS`).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,24 @@
-"""Decide which files of a project a version covers, and read them."""
+"""Decide which files of a project a version covers, and read them.
+
+Before the first run, nobody knows which files the model will read. So a version covers nearly all of them,
+and the records of the runs later narrow down which changes count (`use.py`). A file is *covered* if it is
+
+- *required*: the model's code, what that code imports, and what `inputs` declares; or
+- *named*: its path stands in the model's code (`mentions.py`); or
+- *usual*: any other file, except documents, pictures, logs and hidden files (`NO_INPUTS`), scripts that
+  start experiments (`STUDY_FILES`), the folders of tools, and what quorumlab itself has written.
+
+Earlier outputs of the model (`written.py`) and the matches of `ignore` are left out, unless they are
+required. In a project with too many files or bytes, only required and named files are covered.
+
+Every covered file is hashed, but not every one is *copied* into the workspace. A large file is not, and
+neither is a hidden file or one that git ignores, since those may hold secrets. `inputs` lifts the second
+rule. Runs get such a file from the project, and fail if they may have used it after it has changed.
+
+For example, in a project with `model.py`, `rate.csv`, `README.md` and a `big.csv` of 50 MiB, the version
+covers all but `README.md`, and has the content of `model.py` and `rate.csv`. What a run *finds* is another
+question, which `layout.py` answers: the private copy has all four files.
+"""
 
 from __future__ import annotations
 
@@ -87,6 +107,7 @@ def freeze(
         for name, known in histories.items()
         if (root / name).is_symlink() and known.is_output(root / name) and known.is_link
     }
+    # Outputs do not count towards the size of the project, or a sweep could make it too large.
     unread = [name for name, known in histories.items() if not known.is_read]
     whole = _list(project, ignore, unread, made_links)
     listing, declared = whole or _Listing(), _declared(project)
@@ -190,6 +211,7 @@ def _list(
                     n_entries, n_bytes = n_entries + 1, n_bytes + path.stat().st_size
             elif path.is_dir() and not ignore.match_file(f"{name}/") and not is_foreign(path):
                 target = path.resolve()
+                # A link to a folder above itself would lead the listing in a circle.
                 if target != project.workspace and not folder.resolve().is_relative_to(target):
                     listing.folders.add(path)
                     pending.append(path)
@@ -250,6 +272,7 @@ def _read(
     """Hash the covered files, and read those that may be copied, the smallest first."""
     targets = {path: path.resolve() for path in covered if os.access(path, os.R_OK)}
     inside = _names({t for t in targets.values() if t.is_relative_to(root)}, root)
+    # Hidden and ignored files may hold secrets, so the workspace gets them only if they are declared.
     public = {
         root / name for name in {*inside} - ignored_among(root, inside) if "/." not in f"/{name}"
     }

@@ -1,4 +1,19 @@
-"""Decide what the private copy of a project holds: all of it, as far as that fits."""
+"""Decide what the private copy of a project holds: all of it, as far as that fits.
+
+A run must find what the model finds by hand, so the *layout* also lists the files that the version does not
+cover. Each entry is either a real file or folder in the copy, or a link to the user's own. Real files are
+safer, because a run writes through a link into the project. But each worker pays for every real entry, so
+these become links:
+
+- the folders of tools, such as `.git` or an environment (`Kind.TOOL`);
+- folders that `ignore` names (`Kind.IGNORED`);
+- whatever no longer fits into `MAX_ENTRIES` and `MAX_BYTES` (`Kind.LARGE`).
+
+What the model names gets its room first. A folder is taken whole or not at all, unless the version has
+stored a file in it. So if `data/` has two files of 1 GiB, the copy has a real `model.py` and a link `data`,
+and `sharing.py` tells the user that runs write there directly. The model's earlier outputs are left out, so
+that a run does not depend on which runs came before it.
+"""
 
 from __future__ import annotations
 

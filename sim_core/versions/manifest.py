@@ -1,4 +1,23 @@
-"""What one run used beyond its version, and which of its files are outputs."""
+"""Hash the inputs that a run has needed beyond its version.
+
+A version does not cover everything: not `/shared/prices.csv`, not `../data/`, and not a picture that the
+model opens under a computed name. A change there must still prevent reuse. So each run stores a *manifest*,
+the `inputs` of `use.UsedFiles`, with a hash for each such path:
+
+    {"../data/a.csv": "77ab…", "../data/*.csv": "0c19…", "../stop.txt": "missing"}
+
+Its entries have three sources:
+
+- files that Python has read, or that the model has looked for and not found;
+- paths that the code or the parameters name, because compiled readers open their files unobserved;
+- a pattern for each listed folder from which the run has read, so that a new `b.csv` there is noticed.
+
+`RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
+file has changed in between, nobody knows which content the run saw. It then gets `UNSTEADY`, which equals
+no hash, so that no other experiment reuses the run.
+
+`Opened` is the report of the model's process, from which all this is taken.
+"""
 
 from __future__ import annotations
 
@@ -40,21 +59,21 @@ class Opened:
     """The files that a model's Python opened, by absolute path."""
 
     read: Mapping[str, list[int] | None] = field(default_factory=dict)
-    """Read before they were written, with their size and time then."""
+    """The files that were read before they were written, with their size and time then."""
     written: Mapping[str, str] = field(default_factory=dict)
-    """With `a` if they were appended to, otherwise `w`."""
+    """The written files, with `a` if they were appended to, otherwise `w`."""
     appended: Mapping[str, int] = field(default_factory=dict)
-    """The sizes that the former have reached."""
+    """The size that each appended file has reached."""
     missed: Sequence[str] = ()
     """Paths that the model's code asked about, and that did not exist then."""
     listed: Sequence[str] = ()
-    """Folders whose entries it asked for."""
+    """Folders whose entries the model's code asked for."""
     used: Sequence[str] | None = None
-    """All by which it may depend on the project, see `usage`. None if that was not reported."""
+    """The uses, as `KIND:NAME` (see `user_models/usage.py`). None if they were not reported."""
 
     @property
     def absent(self) -> set[Path]:
-        """The paths that it neither found nor made."""
+        """The paths that the model looked for, and neither found nor made."""
         wanted = {*self.missed} - self.written.keys()
         return {Path(path) for path in wanted if not os.path.lexists(path)}
 
@@ -78,7 +97,7 @@ class Opened:
         )
 
     def has_looked_for(self, path: Path) -> bool:
-        """Return whether it would have noticed a file at a path."""
+        """Return whether the run would have noticed a file at a path."""
         return str(path) in self.read or str(path) in self.missed or str(path.parent) in self.listed
 
 
@@ -145,6 +164,7 @@ class RunInputs:
     ) -> dict[str, str]:
         """Return the hashes of the run's uncovered inputs so far.
 
+        `may_have_used` says whether the run may depend on a file of the version.
         `may_have_read` says whether a path that the model names counts as a whole, beyond `opened.read`.
 
         Raises:

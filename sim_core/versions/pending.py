@@ -1,6 +1,17 @@
 """The workspace's record of deliveries, by which each happens once although processes die.
 
-A run's outputs are pending from before the ledger has its result until they are delivered.
+The ledger and the user's folder cannot be changed in one transaction. These files in `deliveries/` bridge
+the gap:
+
+    pending/RUN   A run's outputs, from before the ledger has its result until they are delivered.
+    current       The steps of the delivery that is under way, each written before it is taken.
+    placed        A hash for each path and content that quorumlab has ever put into the user's folders.
+    lock          Held by the one process that may change all of this.
+
+For example, `current` has the line `["append", "/home/ann/log.csv", 120, 0]`: the file had 120 bytes, and
+the run's part was to be added from its byte 0. After a kill, the next command compares what follows byte
+120 with that part, and adds only the rest. `placed` tells quorumlab's earlier outputs, which it may
+replace, from the user's own files.
 """
 
 from __future__ import annotations
@@ -113,4 +124,4 @@ def _read(path: Path) -> Outputs | None:
 
 def _append(path: Path, line: str) -> None:
     with path.open("a", encoding="ascii") as file:
-        file.write(f"\n{line}")
+        file.write(f"\n{line}")  # the break comes first, to end a line that a kill has cut off

@@ -1,4 +1,9 @@
-"""Write to the user's files so that each is whole at any moment. Only `delivery` decides to."""
+"""Write to the user's files so that each is whole at any moment. Only `delivery.py` decides to write.
+
+A new content goes into a temporary file beside the old one, and is then renamed over it. A small addition
+is appended in place instead, because a rename would cut off a program that has the file open, and because
+copying a long log for each row would be slow. If that addition fails, the file is cut back to its size.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""The versions in a workspace: a JSON record for each, and file contents named by their hash."""
+"""The versions in a workspace: a JSON record for each, and file contents named by their hash.
+
+    versions/ID.json        a `Version`
+    versions/ID.inputs      the hashes of its inputs beyond the version, as the driver saw them
+    versions/files/SHA256   the content of a copied file, stored once for all versions
+
+The driver freezes a project while it composes the settings, when the command may still be refused. So a
+version is first only *held* in memory (`hold`), and is saved once an experiment needs it. A node of a
+cluster has no workspace, and reads from a folder that `export` has filled.
+"""
 
 from __future__ import annotations
 

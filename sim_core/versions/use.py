@@ -18,8 +18,8 @@ not the files that were read: a result also depends on what the run did not find
 describes these files, so they are compared with the disk.
 
 A record can say less. If a run has started code whose files Python cannot see, such as a shell script,
-the run is *unobserved*: its record has only `all`, and any change of the version counts. Results of early
-releases have no `used` at all. They get an empty record, which neither agrees with a version nor
+the run is *unobserved*: its record has only `all`, and any change of the version counts. Results from
+before 0.3.0 have no `used` at all. They get an empty record, which neither agrees with a version nor
 contradicts one.
 
 `user_models/usage.py` makes a record, and `user_models/stored_use.py` reads records from the ledger.

@@ -1,4 +1,13 @@
-"""A project's files at one moment, and how two such versions differ."""
+"""A project's files at one moment, and how two such versions differ.
+
+A version has two names, because two questions are asked of it. `id` hashes the whole record, and says
+which files a run gets. `code` is the code hash, and says which stored runs may be reused. After the user
+has added a comment to `model.py`, the version has a new `id`, so that a traceback shows today's lines. It
+has the same `code`, so that nothing is simulated again. `user_models/reuse.py` chooses `code`.
+
+Stored experiments name their version by its `id`. A new field must therefore be `Added[...]`, or the ids
+of stored versions would change.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +57,9 @@ class Kind(StrEnum):
     TOOL = "tool"
     """A folder such as `.git` or an environment, or something that cannot be copied."""
     IGNORED = "ignored"
+    """A folder that the setting `ignore` names."""
     LARGE = "large"
+    """A file or folder for which the copy has no room."""
 
 
 class Entry(NamedTuple):
@@ -90,7 +101,7 @@ class Version(Frozen):
     outside: dict[str, str] = Field(default_factory=dict)
     """Hashes of uncovered inputs that had changed since earlier runs of the same files."""
     code: str = ""
-    """Hash of all that can affect results. Versions with the same one share their runs."""
+    """The code hash, which run keys contain. Versions with the same code hash share their runs."""
     layout: Added[tuple[Entry, ...] | None] = None
     """What a private copy holds. Versions of 0.2.0 have none, see `entries`."""
     required: Added[tuple[Inside, ...]] = ()
@@ -130,7 +141,10 @@ class Version(Frozen):
 
     @cached_property
     def meanings(self) -> dict[str, str]:
-        """The meaning of each file, as if the model had overwritten none."""
+        """The meaning of each file, as if the model had overwritten none.
+
+        Otherwise a model that overwrites an old `out.csv` would change its own code hash.
+        """
         replaced = {name: was for name, was in self.outputs.items() if was is not None}
         return replaced | {name: file.meaning for name, file in self.files.items()}
 

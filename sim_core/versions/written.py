@@ -1,4 +1,20 @@
-"""A record of the files that a model or quorumlab wrote into a project, which are not its inputs."""
+"""The history of a project's files: which of them a model or quorumlab has written, and which runs have read.
+
+A version covers nearly every file of the project. Without this history, the `out.csv` that a run has
+delivered would be a new file of the next version, and later runs would find it in their copies. So
+`freeze.py` leaves out each file that is an *output*: runs have written it, no run has read it, and it still
+has a content that runs left there. If the user edits the file, it is the user's again, and counts.
+
+Each writer has a file in `versions/written/`, to which workers and the driver append lines:
+
+    ["out.csv", "5d41…", null]    A run left this content, and replaced no file of the user's.
+    ["log.csv", "any", null]      Runs append here, so any content is theirs.
+    ["rate.csv", null, null]      A run has read this file, so it is never hidden as an output.
+
+This is not the record of what a run has used (`use.py`), and cannot be derived from it. That record says
+whether one result still holds. The history is needed before there is a version or a run key, spans all
+versions of a model, and must outlast the experiments, since their outputs stay in the user's folder.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +68,7 @@ class History:
 
 
 class WrittenFiles:
-    """The record of one writer. Several processes can add to it at once."""
+    """The history of one writer: a model, or quorumlab. Several processes can add to it at once."""
 
     def __init__(self, workspace: Path, writer: str) -> None:
         self._workspace = workspace
@@ -84,9 +100,8 @@ class WrittenFiles:
 
     def _has_workspace(self) -> bool:
         """Return False in a dry run, and on a node of Ray that does not share the workspace."""
-        if os.environ.get(
-            SHIPPED
-        ):  # there, the path may be an empty folder of an image, or read-only
+        # On a node, the workspace's path may be an empty folder of an image, or read-only.
+        if os.environ.get(SHIPPED):
             return os.access(self._workspace / "versions", os.W_OK)
         return self._workspace.is_dir()
 
