@@ -17,16 +17,16 @@ class Details(TypedDict, total=False):
     source: str  # where the metrics were found
     units: dict[str, str]
     infinite: dict[str, int]  # the sign of each infinite metric, which JSON cannot hold
-    last_collected: dict[str, float]  # if the metrics were read some steps after that
+    last_collected: dict[str, float]  # as last collected, if the metrics were read steps later
     warnings: list[Any]  # sentences, or the JSON of a `Doubt`
     doubts: dict[str, Any]  # about parameters, by name
     # Files
-    used: Mapping[str, Any]  # of the project's version, see `versions.use`
-    inputs: dict[str, str]  # hashes of files beyond the version
-    appended: list[str]
-    tables: dict[str, Any]  # see `records.stored.Description`
+    used: Mapping[str, Any]  # what the run used of its version; see `versions.use.UsedFiles`
+    inputs: dict[str, str]  # hashes of the files that it used beyond the version
+    appended: list[str]  # the files that the run has appended to
+    tables: dict[str, Any]  # see `runs.records.stored.Description`
     empty_tables: list[str]
-    readers: int  # their version, see `user_models.misread`
+    readers: int  # the version of the readers of tables, see `user_models.misread`
     # Of the one run that is checked
     reproducible: bool
     gets_no_seed: bool

@@ -1,4 +1,11 @@
-"""A user's model on a cluster: what the driver sends, and what a node checks before it simulates."""
+"""A user's model on a cluster: what the driver sends, and what a node checks before it simulates.
+
+A node may have neither the project nor the workspace, and must still give the results that the driver's
+machine would give. `needs_of` tells the executor what to send: the stored versions, and the requirements,
+to which it adds the driver's releases of the libraries. On the node, `on_node` loads the model from what
+was sent. It refuses the node if a library differs, or a file of which the version has no content. Inputs
+beyond the version are known only after a run, so the driver compares them then (`other_inputs`).
+"""
 
 from __future__ import annotations
 
@@ -121,7 +128,8 @@ def on_node(
             "there (if it is no input, add it to ignore=[...])"
         )
     found = loaded.process().description["libraries"] | executable_of(settings)
-    # The host has compared those that are there. A model may go on without one, in another way.
+    # `LoadedModel` has compared the libraries that the node has. A missing one counts too, because a
+    # model may go on without it, in another way.
     needed = {n: v for n, v in version.libraries.items() if n in version.modules or n in found}
     if changes := library_differences(needed, {n: found[n] for n in needed.keys() & found}):
         raise ModelFailed(f"it has other libraries: {listed(changes)}")

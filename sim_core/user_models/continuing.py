@@ -1,4 +1,17 @@
-"""Let a repeated command continue its experiment, although its outputs have changed the project."""
+"""Let a repeated command continue its experiment, although its outputs have changed the project.
+
+Most outputs are hidden from the next version (`versions/written.py`), but some change it all the same: a
+new folder `results/`, or a `state.json` that the model reads and then rewrites. Suppose that a sweep of
+such a model is interrupted after it has delivered `state.json`, and the user repeats the command. Today's
+version differs from the experiment's, so the command would be refused, or would deliver everything twice.
+
+So the driver looks for an experiment that the command repeats or extends, and compares the two versions.
+If every difference is something that quorumlab itself has delivered (`versions/pending.py`), the command
+takes the experiment's version in place of today's. One edit by the user is enough to prevent that.
+
+After an experiment has ended, a rewritten input does count as a change: the user who runs the model again
+by hand would start from the new `state.json` too.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +46,8 @@ OF_THE_CODE = ("code", "program", "python", "inputs", "ignore")
 def continued(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
     """Return a configuration with the version of the project that its experiment began with.
 
-    It is returned as it is if the experiment is new, or if more than the outputs of runs have
-    changed the project. Once it has ended, an output that is also an input counts as a change.
+    The configuration stays as it is if the experiment is new, or if more than the outputs of runs have
+    changed the project.
     """
     values = config.model_dump(mode="json")
     today = version_of(config.workspace, values)
@@ -89,7 +102,8 @@ def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[
             keys.append("uncertainty")
         if config.calibrate.is_set:
             keys.append("calibrate")
-        values = {"hydra": HydraSection().model_dump(mode="json"), **values}  # older ones lack it
+        # The experiments of older releases have no section `hydra`.
+        values = {"hydra": HydraSection().model_dump(mode="json"), **values}
         return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, *OF_THE_MACHINE)]
 
     stored, given = [p["settings"] for p in experiment.points], [p.settings for p in points]

@@ -1,4 +1,9 @@
-"""Compose an experiment with an earlier version of its project, in place of today's files."""
+"""Compose an experiment with an earlier version of its project, in place of today's files.
+
+`benchmark --against HEAD~1` times a model as it was. Inside `composing_with`, `frozen.py` still freezes
+today's project, and then lets an `Earlier` exchange the files. All later steps work as always, and the
+user's folder is never touched.
+"""
 
 from __future__ import annotations
 

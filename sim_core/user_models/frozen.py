@@ -1,4 +1,21 @@
-"""Freeze the project of a user's model before its runs are planned."""
+"""Freeze the project of a user's model before its runs are planned, and check it before they resume.
+
+`todays_version` takes the driver from a `program` such as `model.py:Fishery` to the version that all points
+of the experiment will run:
+
+1. It finds the project's folder, and what the model's code imports or names (`versions/mentions.py`).
+2. It reads the files into a *draft* of the version (`versions/freeze.py`).
+3. It imports the model in a private copy of that draft. Only the import shows which libraries the model
+   has, and it may have them in another Python than quorumlab's.
+4. With files and libraries, `reuse.py` chooses the code hash. The version is then complete.
+5. It leaves the model's process in `pool.py`, so that the trial of the model needs no second import.
+
+So far the version is only in memory, and a dry run or a refused command stores nothing. `save_versions`
+writes it to the workspace.
+
+A stored experiment runs its stored version, whatever has happened to the project. But a version has no
+content for large, ignored or outside files. `expect_unchanged` checks those before any run starts.
+"""
 
 from __future__ import annotations
 
@@ -226,7 +243,7 @@ def expect_unchanged(settings: ExternalSettings) -> None:
 
 
 def _in_use(store: VersionStore, version: Version, program: str, names: list[str]) -> list[str]:
-    """Return some files without those that the stored runs are known not to have used."""
+    """Return those of some files that the stored runs may have used."""
     from quorumlab.sim_core.ledger.access import opened
     from quorumlab.sim_core.user_models.stored_use import used_in_version
 

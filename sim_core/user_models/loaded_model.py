@@ -1,4 +1,21 @@
-"""A process of a user's model, with the copy of the project in which it works."""
+"""A process of a user's model, with the private copy of the project in which it works.
+
+Importing a model can take seconds, and a run may take a millisecond. So a `LoadedModel` imports the model
+once, and serves many runs. Each run must still find the same files as the first. `ask` sees to that:
+
+1. It starts the model's process (`process.py`) if there is none, or if the last one is no longer usable.
+2. It resets the private copy (`versions/checkout.py`), unless the last run has left it untouched.
+3. It chooses how the run is kept apart from earlier ones, such as in a fork (`isolation.py`).
+4. It writes the run's parameter files into the copy, and sends the request.
+
+A process can begin in three ways. A *spare* has imported the libraries while `--watch` waited for a save
+(`spare.py`). A fork of a library server has them from another process of this machine
+(`shared_libraries.py`). Otherwise, or if either of these fails, a new interpreter starts. In each case,
+the libraries are then compared with those of the version, so that no run uses other ones unnoticed.
+
+The object also remembers what runs have found out about the model, such as that it cannot resume. It lasts
+longer than its process, and `pool.py` keeps it between runs.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +58,7 @@ from quorumlab.sim_core.versions.written import WrittenFiles
 log = logging.getLogger(__name__)
 MAX_CALLS = 100
 SPARES: dict[Hashable, Spare] = {}
-"""Processes that wait for the next host of their key."""
+"""Processes that wait for the next `LoadedModel` with their key."""
 
 
 class LoadedModel:
@@ -64,7 +81,9 @@ class LoadedModel:
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
         self.is_clean = True
+        """Whether the copy is known to be as every run must find it."""
         self.is_proved = False
+        """Whether a checkpoint has been put to its proof, see `resuming.prove`."""
         self.start_seconds = 0.0
         """How long the process took to import the model."""
         self.cannot_resume: str | None = None
@@ -72,7 +91,7 @@ class LoadedModel:
         self.unshared_warm_ups: dict[str, Doubt] = {}
         """See `SharedWarmUp`."""
         self.description: Description = {}
-        """That of the last process."""
+        """What the last process has said about the model."""
         self.forks, self.last_isolation = Forks(), ""
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
@@ -91,7 +110,7 @@ class LoadedModel:
         """Whether the first process is to import the libraries for the workers of this machine too."""
         self.libraries = ACCEPTED.get((self.key, version.id))
         self.library_process: LibraryProcess | None = None
-        """The process behind `libraries`, if this host has started it."""
+        """The process behind `libraries`, if this object has started it."""
 
     def process(self) -> ModelProcess:
         """Return the process, ready for a run in an unchanged copy.
@@ -188,6 +207,7 @@ class LoadedModel:
             if len(self._calls) >= MAX_CALLS:
                 self._calls.clear()
             call = call_of(settings, self.signature(settings), self.description.get("words", []))
+            # The settings are kept too, so that no other object can get their id.
             self._calls[id(settings)] = settings, call
         return self._calls[id(settings)][1]
 
@@ -292,7 +312,8 @@ class LoadedModel:
     def _portable(self, value: Any, *, is_default: bool) -> Any:
         """Return defaults that are the same in every copy, also if they were made from `__file__`.
 
-        One that was read from a copied variable gets its name, since defaults are stored.
+        Defaults are stored, so the value of a copied variable, which may be a secret, is replaced by
+        the variable's name.
         """
         if isinstance(value, dict):
             return {

@@ -1,6 +1,9 @@
 """Tell the stored results that a release before 0.5.0 may have read wrongly.
 
-Their experiments keep them, but no other experiment gets them.
+Those releases misread some tables and result files, such as numbers with a decimal comma. New run keys
+would discard all their correct results too. So the keys stay, and each result is judged by what it holds.
+A doubtful result stays with its own experiment, but no other experiment reuses it. Results of later
+releases have `READERS` in their details, and are never doubted.
 """
 
 from __future__ import annotations

@@ -1,4 +1,18 @@
-"""What a run has read, printed and written in its host's copy of the project."""
+"""What one run has read and written in its private copy of the project.
+
+`RunFolder` accompanies a run in the worker, and joins two sources. The model's process reports what Python
+has opened (`Opened`). The private copy shows what any program has changed (`Checkout.changes`).
+
+1. Before the run, it hashes the paths that the code and the parameters name.
+2. At each checkpoint, it brings the record of used files up to date: `used` for the version (`usage.py`),
+   and `manifest` for the inputs beyond it (`versions/manifest.py`). The checkpoint stores both.
+3. At the end, it does so once more, and collects the outputs (`versions/collection.py`). Small ones travel
+   with the result. Large ones are moved aside, because the copy is reset for the next run.
+
+Most runs write nothing and read only files of their version. They leave `at_end` early, since all this
+would otherwise take longer than a short run. Nothing here writes to the user's folder: the driver does
+that later (`versions/delivery.py`).
+"""
 
 from __future__ import annotations
 
@@ -99,12 +113,14 @@ class RunFolder:
         self._began_ns = time.time_ns()
         self._inputs = RunInputs(loaded.checkout, parameters, loaded.expected)
         self.manifest = dict(saved.inputs)
+        """The hashes of the run's inputs beyond its version."""
         self.beginnings = {name: Content(*found) for name, found in saved.beginnings.items()}
         """What the run has found in the files that it appends to."""
         self.delivered = dict(saved.appended)
-        """Up to which size each of them is the output of a horizon that the run has reached."""
+        """For each appended file, the size up to which a shorter horizon has delivered it."""
         self._usage = usage_of(loaded.checkout)
         self._earlier = Use.of(saved.used) if saved.step else NOTHING
+        """What the run had used before its checkpoint, or None if that was not observed."""
         self.used: Record = {}
         """What the run has used of its version."""
 
@@ -198,6 +214,7 @@ class RunFolder:
         self.manifest |= self._inputs.manifest(opened, written, self._may_have_used, may_have_read)
 
     def _note_use(self, opened: Opened, for_later: Collection[str] = ()) -> None:
+        # A run whose first steps were unobserved stays so.
         events = None if self._earlier is None else opened.used
         read = self._checkout.read_files()
         if for_later:

@@ -1,4 +1,8 @@
-"""The running model processes of this process, each in its own copy of the project."""
+"""The loaded models of this process, which are kept so that the next run needs no new import.
+
+The driver and each worker have their own pool. It has one `LoadedModel` for each program, Python and set of
+variables (`key_of`). Another version of the same program replaces the earlier one.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ _loaded_models: dict[Hashable, LoadedModel] = {}
 
 
 def adopt(loaded: LoadedModel, version: Version) -> None:
-    """Let a host serve a version with the files of its copy, in place of any earlier host."""
+    """Put a loaded model into the pool, in place of any with its key. Its copy has `version`'s files."""
     loaded.checkout.version = version
     if (earlier := _loaded_models.pop(loaded.key, None)) is not None:
         earlier.close()
@@ -30,7 +34,7 @@ def adopt(loaded: LoadedModel, version: Version) -> None:
 
 
 def loaded_model_of(settings: ExternalSettings) -> LoadedModel:
-    """Return the host of a model's version.
+    """Return the loaded model for the version that some settings name.
 
     Raises:
         WorkspaceError: the stored version is incomplete.
@@ -45,7 +49,7 @@ def loaded_model_of(settings: ExternalSettings) -> LoadedModel:
 
 
 def offers_for(points: Iterable[ExternalSettings]) -> tuple[Offer, ...]:
-    """Return an offer for each version of some points whose libraries this process has had imported."""
+    """Return the library servers of this process that the workers of some points can fork from."""
     wanted = {(key_of(point), point.frozen) for point in points}
     offers = []
     for loaded in list(_loaded_models.values()):
@@ -56,9 +60,9 @@ def offers_for(points: Iterable[ExternalSettings]) -> tuple[Offer, ...]:
 
 
 def expect_next_version(settings: ExternalSettings) -> None:
-    """Have the libraries of a Python model imported now, for the next host that is made."""
+    """Have the libraries of a Python model imported now, for the next `LoadedModel`."""
     location, _ = parts_of(settings.program) or ("", "")
-    with suppress(QuorumlabError):  # the next host reports what is still wrong then
+    with suppress(QuorumlabError):  # the next round reports what is still wrong then
         if location.endswith(".py") and (key := key_of(settings)) not in SPARES:
             close_spares()
             store = VersionStore(settings.workspace)
@@ -72,7 +76,7 @@ def close_spares() -> None:
 
 
 def take_loaded_model(settings: ExternalSettings) -> LoadedModel:
-    """Return a host that no other version of the model will replace. The caller closes it.
+    """Take a loaded model out of the pool, so that no other version replaces it. The caller closes it.
 
     Raises:
         WorkspaceError: the stored version is incomplete.

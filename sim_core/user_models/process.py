@@ -1,4 +1,20 @@
-"""The engine's handle on the process that runs a user's model."""
+"""The handle by which a worker, or the driver, talks to the model's process.
+
+A user's model runs in a process of its own, because it may need another Python, and may crash, hang or
+use up the memory. This module starts that process (`model_process/__main__.py`), and keeps watch over it.
+
+A *request* is one line of JSON on the process's standard input, and each *response* is one line on its
+standard output (`model_process/messages.py`). An exchange goes like this, in short:
+
+    {}                  ->  the description of the model, once, after its import
+    a run's request     ->  {"step": 1, "metrics": ...}, ..., {"done": true, ...} or {"error": ...}
+
+What the model prints goes to a file (`printed.py`), so that it cannot mix with the responses. While `ask`
+waits, it calls `poll`, through which the caller enforces its limits, and it checks the memory.
+
+If the caller stops reading before the last response, the process is killed with all that it has started.
+It would otherwise go on answering, and the next run would take those answers for its own.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +74,7 @@ MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 
 
 class ModelProcess:
-    """A worker for one program, which executes runs one after the other."""
+    """The process of one program, which executes runs one after the other."""
 
     def __init__(
         self,
@@ -70,7 +86,7 @@ class ModelProcess:
         without_secrets: Callable[[str], str],
         server: LibraryServer | None = None,
     ) -> None:
-        """Start the worker, as a fork of `server` if there is one. Its temporary files go into `own_folder`.
+        """Start the process, as a fork of `server` if there is one. Temporary files go into `own_folder`.
 
         Raises:
             ModelFailed: the interpreter cannot be started, or the server has ended.
@@ -79,7 +95,7 @@ class ModelProcess:
         self._is_answering = self._is_closed = False
         self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
         self.has_crashed = False
-        """Whether a signal that we did not send has ended it during a request."""
+        """Whether a signal that we did not send has ended the process during a request."""
         self.last_stack = ""
         """Where the model stood when a limit stopped it."""
         position = self._new_folder(own_folder)

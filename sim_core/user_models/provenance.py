@@ -1,4 +1,9 @@
-"""What the stored experiments of a user's model say about the code that they ran."""
+"""What the stored experiments of a user's model say about the code that they ran.
+
+The engine asks these questions of any model, through `Provenance`. Two of them are the last test before a
+stored result is reused (`ledger/choice.py`), after `reuse.py` has chosen the code hash. `can_reuse` is asked
+for every result, and `can_share` also for each that the experiment does not have yet.
+"""
 
 from __future__ import annotations
 

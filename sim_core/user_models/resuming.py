@@ -1,4 +1,20 @@
-"""What a checkpoint of a user's model holds, and the proof that it can be relied on."""
+"""What a checkpoint of a user's model holds, and the proof that it can be relied on.
+
+A checkpoint has two parts. The model's process saves the model itself (`model_process/checkpoints/`), and
+the worker never looks into those bytes, so it needs neither the user's classes nor their libraries. Around
+them, `Saved` keeps what the worker knows of the run: its results so far, the files that it has used, and
+how far the check of its seed has come. The fields of `Saved` are a stored format, and are never renamed.
+
+Two tests guard a checkpoint here:
+
+- `prove` resumes a checkpoint in a new process and a new copy, once for each code hash. A model can seem
+  to resume in its own process only because its state is still there, such as in a library. If the proof
+  fails, the user learns it now, and not after an interruption that costs hours.
+- `has_same_inputs` runs before a run resumes. If steps 1 to 50 have read `rate.csv`, and that file is
+  different now, the run starts over. Otherwise its result would mix two contents.
+
+`run.py` calls both, and starts the run over if the model's process refuses the checkpoint.
+"""
 
 from __future__ import annotations
 
@@ -35,13 +51,13 @@ class Saved:
     inputs: dict[str, str] = field(default_factory=dict)
     """The run's manifest so far."""
     used: Values = field(default_factory=dict)
-    """The record of what it has used of its version so far."""
+    """The record of what the run has used of its version so far."""
     appended: dict[str, int] = field(default_factory=dict)
     """The size of each file that the run appends to, as far as it is delivered at a shorter horizon."""
     beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
     """The size and hash of what the run has found in each file that it appends to."""
     first_responses: list[Values] = field(default_factory=list)
-    """For the check of the seed, if that is still to come."""
+    """The first steps, for the check of the seed, if that check is still to come."""
     verdict: Details = field(default_factory=Details)
     """The result of that check."""
     why_started_over: str = ""
@@ -49,13 +65,13 @@ class Saved:
     parts: Parts | None = None
     """The rest of the model's part, if that is large."""
     may_branch: bool = False
-    """Whether other runs may start from it; see `SharedWarmUp.may_branch`."""
+    """Whether other runs may start from this checkpoint; see `SharedWarmUp.may_branch`."""
     is_borrowed: bool = False
-    """Whether it is the warm-up of another run."""
+    """Whether this checkpoint is the warm-up of another run."""
     seconds: float = 0.0
-    """How long its steps have taken."""
+    """How long the run's steps have taken."""
     opening: list[Values] = field(default_factory=list)
-    """The metrics of its first steps. If a run that starts here is checked, only these may be repeated."""
+    """The metrics of the first steps. The check of a run that starts here may repeat only these."""
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:
@@ -114,7 +130,7 @@ def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
 def prove(
     loaded: LoadedModel, settings: ExternalSettings, request: Request, poll: Callable[[], None]
 ) -> None:
-    """Resume a version's first checkpoint in a fresh process. Set `host.cannot_resume` if that fails."""
+    """Resume a version's first checkpoint in a fresh process. A failure sets `cannot_resume`."""
     version = loaded.checkout.version
     proof = loaded.store.folder / "resumable" / version.code
     if loaded.is_proved or proof.exists():

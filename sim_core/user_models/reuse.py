@@ -5,7 +5,8 @@ settings, the seed and a *code hash* (stored as `code`), which stands for the pr
 files would be wrong in two ways. A new `plot.py` would discard every run, and a change of a file outside
 the project would discard none. But what a run uses is known only after the run, and its key is needed
 before. So each run stores a record of what it has used (`versions/use.py`), and the driver reads these
-records to choose the code hash, once, before it plans the runs:
+records to choose the code hash, once, before it plans the runs. A run whose files Python could not see,
+such as that of an R script, counts as using every file. The choice has four steps:
 
 1. An experiment that exists keeps its code hash, as long as today's files would give its runs the same.
 2. Otherwise the driver hashes the version's files and libraries. If that hash is *spoilt*, because its

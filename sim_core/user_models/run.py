@@ -1,4 +1,22 @@
-"""One run of a user's model: its request, and its responses as progress."""
+"""One run of a user's model, as the worker sees it: a request, and the responses as progress.
+
+The engine calls `advance` until the run has reached its horizon. A user's model cannot be stepped from
+outside like that, since it may be one function or a command. So `ExternalRun` sends one request for the
+whole run, and each `advance` reads the responses up to the next checkpoint, or to the end.
+
+1. `__init__` gets the model's process (`pool.py`), and drops a checkpoint whose files have changed.
+2. `_from` asks the process to resume from the checkpoint. If that fails, the run starts over.
+3. `_save` wraps each new checkpoint with what the worker knows of the run (`resuming.py`).
+4. `_finish` collects the run's files (`outputs.py`) and warnings into its `Details`. If this is the one
+   run that is checked, it is then repeated (`trials/check.py`).
+
+For example, a class that takes 120 steps with `checkpoint.every=50` gets one request. The first two calls
+of `advance` return at the steps 50 and 100, and the third returns the results. If the worker dies at step
+110, a new `ExternalRun` starts with the state of step 100.
+
+If a run has started over, the ledger may already have some of its steps. `Progress.has_started_over` tells
+the engine so.
+"""
 
 from __future__ import annotations
 
@@ -100,7 +118,7 @@ class ExternalRun(SeparateProcess):
         self._binding = binding_of(settings)
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._first = self._reported = self._saved.step
-        """The first step of the next progress, and the step after the last one."""
+        """The step at which the next `Progress` begins, and the step up to which the engine has them."""
         self._warm_up = SharedWarmUp(settings, self._loaded)
         is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
         if is_refused or not has_same_inputs(self._saved, self._loaded):
@@ -157,7 +175,7 @@ class ExternalRun(SeparateProcess):
             if "checkpoint" not in response:
                 self._results = _results(response)
                 done = response if "done" in response else done
-                if "length" not in done:  # otherwise a driver has sent its steps
+                if "length" not in done:  # otherwise a stepper has sent its steps
                     tables.append(Steps.of(response, self._step))
                     self._note_opening(response)
             elif self._step <= self._first:
@@ -211,7 +229,7 @@ class ExternalRun(SeparateProcess):
                     self._opening.append(each["metrics"])
 
     def look(self) -> Look:
-        """Say where the run stands. Until its request, the process has the output of another."""
+        """Say where the run stands. Until it has sent its request, the process shows an earlier run."""
         return self._loaded.answering.look() if self._has_asked else Look(self._step, str)
 
     def evidence(self) -> Evidence:

@@ -1,4 +1,13 @@
-"""Turn what a model's process has noticed into the record of what a run used."""
+"""Turn the uses that a model's process has noted into the record that a run stores (`versions/use.py`).
+
+The process reports texts such as `path:/tmp/copy-1/home/ann/sir/rate.csv` and `module:helper`. Here, paths
+become names in the project, such as `rate.csv`, so that the record holds in every copy. Paths outside the
+project are dropped, because `versions/manifest.py` deals with them. Two things are added: the files whose
+access times show that something has read them, and what a resumed run had used before its checkpoint.
+
+Here it is also decided that a run is *unobserved*, and so depends on its whole version: when the process
+has noted code that opens files unseen, or has started a Python that did not report back.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +22,7 @@ from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.use import Contents, Record, Use
 
 Events = tuple[str, ...]
-"""Each has a kind of `_quorumlab_use`, a colon and a name."""
+"""The uses that a process has noted. Each has a kind of `_quorumlab_use`, a colon and a name."""
 
 
 class Usage:
@@ -33,7 +42,9 @@ class Usage:
         for kind, _, name in (event.partition(":") for event in events or ()):
             found[kind].add(name)
         is_python_unseen = found[kinds.CALLS_PYTHON] and not found[kinds.STARTED]
-        has_reader = "pyarrow" in self.contents.version.modules  # pandas loads it without using it
+        # PyArrow opens files unseen. The watch lets its import pass, because pandas loads it without
+        # using it. So the model's own import of it is taken from the source code.
+        has_reader = "pyarrow" in self.contents.version.modules
         if events is None or found[kinds.UNSEEN] or is_python_unseen or has_reader:
             return self.contents.record(None)
         use = Use(
@@ -45,7 +56,10 @@ class Usage:
         return self.contents.record(use | earlier)
 
     def _inside(self, paths: Iterable[str], *, or_around: bool = False) -> Iterator[str]:
-        """Yield the names in the project of paths in it or in its copy, also of where they lead."""
+        """Yield the names in the project of paths in it or in its copy, also of where they lead.
+
+        With `or_around`, a folder that contains the project stands for all of the project.
+        """
         for text in {each for path in paths if "\0" not in path for each in _both(path)}:
             path = Path(text.removeprefix(self._top) or "/")
             if path.is_relative_to(self._project):
