@@ -1,4 +1,13 @@
-"""The files that an experiment uses, as far as its settings and its runs show."""
+"""Decide which files `--watch` watches, from an experiment's settings and from what its runs have used.
+
+Until a round has come to its answer, every file of the version counts. After that, the records of the runs
+(`UsedFiles`) narrow the choice, so that saving `plot.py` starts no round. They also widen it, to inputs
+outside the project, and to places where a run has looked for a file and found none.
+
+A model's own outputs must not start a round, or the rounds would never end. Delivered outputs are known by
+their content. A file that runs write directly, outside their private copy, cannot be told from a save. It
+is taken for an output once it has stopped more than `MAX_RESTARTS` rounds in a row.
+"""
 
 from __future__ import annotations
 

@@ -114,7 +114,8 @@ class Watch:
         Raises:
             UserError: a plug-in was saved.
         """
-        os.environ.setdefault(STORES_EVENTS, "false")  # they cannot be deleted with their flow run
+        # Prefect's events cannot be deleted with their flow run, and would pile up.
+        os.environ.setdefault(STORES_EVENTS, "false")
         self._console.print(OPENING, style="dim")
         try:
             with spare_workers() as start_workers:

@@ -46,7 +46,7 @@ class _Made:
 
 
 class MadeExperiments:
-    """Tells them from all others, and deletes those in between."""
+    """Tells the experiments of `--watch` from the user's own, and deletes those in between."""
 
     def __init__(self) -> None:
         self._made: list[_Made] = []

@@ -19,7 +19,11 @@ Stamp = tuple[int, int, int]
 
 
 class Saves:
-    """Watches files, folders and patterns. One that is named late still shows an earlier save."""
+    """Watches files, folders and patterns.
+
+    A round learns only on its way which places matter. So a file that is seen for the first time counts
+    as saved if it has changed since the round began.
+    """
 
     def __init__(self) -> None:
         self._places: set[Path] = set()
