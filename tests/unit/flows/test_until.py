@@ -103,7 +103,11 @@ def test_another_rule_keeps_the_replicates_that_exist(tmp_path: Path) -> None:
 
 
 def test_sensitivity_design_keeps_its_warning_of_last_values():
-    design = ("design=morris", "design.factors={adversary.share: {low: 0.1, high: 0.4}}")
+    design = (
+        "adversary=flipper",
+        "design=morris",
+        "design.factors={adversary.share: {low: 0.1, high: 0.4}}",
+    )
     config, _ = compose_experiment([*design, *UNTIL])
     doubt = Doubt("last-value", "A list stands for its last value: {subjects}", ("wait",))
     runs = [record("a", 0, {"wait": 2}, details={"warnings": [doubt.to_json()]})]
