@@ -1,4 +1,41 @@
-"""Comparisons of points with a baseline: differences, corrected p-values, and a verdict in words.
+"""Compare points, and say in words what their runs show and what they leave open.
 
-scipy.stats is imported only when needed, because it is large.
+Two means always differ. The work is to tell a difference from chance, among many comparisons at
+once, and with runs that have failed, never vary or are far from normal.
+docs/explanation/statistics.md has the mathematics.
+
+Terms
+-----
+
+- A `Question` holds the user's options, and a `Report` all results (both in `findings`).
+- A `Column` is one metric at all points, with everything that limits what may be said about it.
+- `Evidence` is the values of two points in a column, with their difference and unadjusted p-value.
+- A *family* is a group of tests whose p-values are adjusted together.
+- A `Verdict`, such as `better` or `too few replicates`, concludes one `Comparison` of a point with
+  the *baseline* in one metric. A *finding* is a verdict or an effect that shows a difference.
+- A *fact* is a difference that is the same in every run, and so needs no test.
+- The *smallest effect* is the smallest difference that matters to the user.
+- A `Caution` is a reason to doubt one claim. A *warning* is about all results of an experiment.
+
+The order of events
+-------------------
+
+`report.compare` takes the first five steps, and `answer.answer_of` the last one.
+
+1. `question_columns` chooses the metrics, and makes a `Column` of each (`column`).
+2. For each point and metric, `pairing` decides which runs are compared with which of the baseline.
+   `differences` chooses the test, and computes it.
+3. `differences.holm_with_priority` adjusts the p-values of the family.
+4. `judging` decides each verdict, by the rule in `verdicts`. It adds the `cautions`, and withdraws
+   a verdict that missing runs could overturn. With uncertain inputs, `over_draws` decides instead.
+5. `ranking` finds the points that can be the best, and the package `sweeps` the effects of the
+   factors. `tradeoffs` weighs two metrics, and `tornado` serves `design=one_at_a_time`.
+6. `answer` chooses which of these results get a sentence, and in which order.
+
+For example, `new` and the baseline `old` have run with the same five seeds, and lower is better for
+`wait`. Step 2 finds five pairs, whose differences have the mean -2 and a p-value of 0.004. A second
+metric is tested too, with a larger p-value, so step 3 makes that 0.008. No run is missing, so the
+verdict is `better`, and the answer begins with "new is better in wait".
+
+The modules import scipy.stats only inside functions, because its import takes about a second.
 """

@@ -1,4 +1,21 @@
-"""The answer of a comparison in sentences. Every output shows these, so no two can disagree."""
+"""Choose which results of a `Report` get a sentence, and put the most important first.
+
+A report can hold thousands of comparisons, and a reader takes in a few sentences. `answer_of` makes
+that choice once. Every output shows its `Answer`, so no two outputs can disagree. There are three
+kinds of answer:
+
+- A single point gets the mean of each outcome.
+- A sweep gets a sentence on how each outcome depends on the factors (`sweep_answer.py`).
+- Otherwise the rankings come first, and then the clearest differences from the baseline. Only a
+  tornado or a trade-off with prices, which the user has asked for, goes before the rankings.
+
+What gets no sentence is counted, so that silence never passes for "no difference". For example, with
+eleven findings and a limit of eight, the eight with the smallest p-values get a sentence, and "and 3
+more differences" follows. A last line counts the other comparisons by their verdicts.
+
+The results word themselves (`Comparison.wording`, `Ranking.wording`), and `statements.py` joins
+them with their cautions.
+"""
 
 from __future__ import annotations
 
@@ -133,7 +150,7 @@ def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
 
 
 def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
-    """Keep a reader from stopping at one metric, if the next sentences are not about the others."""
+    """Name the other metrics in which the points differ, so that a reader does not stop at the first."""
     if _leading_rankings(report)[0]:
         ranked = report.best
         names = [c.metric for c in report.comparisons if c.is_finding and c.metric not in ranked]
@@ -188,7 +205,7 @@ def _without_finding(
 
 
 def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
-    """Name the metrics of a count, if it leaves out those that have a ranking."""
+    """Name the metrics of counted comparisons, if the count leaves out the metrics with a ranking."""
     return f" in {some(list(dict.fromkeys(c.metric for c in counted)))}" if is_part else ""
 
 

@@ -1,4 +1,28 @@
-"""Reasons to doubt a verdict that its p-value does not show: missing runs, folds and shared work."""
+"""Reasons to doubt a verdict that its p-value does not show: missing runs, folds and shared work.
+
+Every verdict could be wrong, and a caution on every verdict would soon be ignored. So a claim gets
+a `Caution` only if the runs show something that could overturn it. What is true of all claims, such
+as that five runs can miss a rare outcome, is said once below the answer (`unseen_outcome`).
+
+A check gets the claim as `Evidence`. Without a `margin`, the claim is that the difference is not 0.
+With one, the claim is that the difference is smaller than the margin.
+
+    what was seen                               checked by
+    runs without a finite value                 `missing_runs`, `could_be_turned`
+    unpaired runs that reverse the order        `against_pairs`
+    folds that share their training data        `fold_caution`
+    times that are not those of one run         `resource_cautions`, `are_timed_apart`
+    long tails, two groups, mostly zeros        `tails.py`
+    runs that end before the others             `early_ends.py`
+    a value that the model may have reset       `Column.reading_cautions`
+
+`Column` runs most of these checks, and `judging.py` acts on them. `could_be_turned` and `early_ends`
+withdraw a verdict. The others only add their words to it.
+
+For example, a point gives about 12 and its baseline about 10, but one of its ten runs has failed.
+`could_be_turned` gives that run the lowest and then the highest value seen, say 9 and 13. The point
+is higher both times, so the verdict stands, with the caution that 1 of 10 runs has no value.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +78,7 @@ class Evidence:
     """The values of two points, and what was computed from them."""
 
     labels: tuple[str, str]
-    """Of the point and of the baseline."""
+    """The labels of the point and of the baseline."""
     sample: Observations
     found: Difference
     alpha: float
@@ -112,7 +136,7 @@ def lacking(label: str, values: Values, what: str) -> Caution:
 def could_be_turned(evidence: Evidence) -> bool:
     """Return whether the missing runs could overturn the claim.
 
-    They could if they are many, or if the most extreme values seen would do it in their place.
+    They could if they are many, or if the claim falls when they get the most extreme values seen.
     Pairs in which neither run has a value favour neither point.
     """
     part, margin = evidence.sample, evidence.margin
@@ -193,7 +217,11 @@ def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Cau
 def are_timed_apart(
     own: Mapping[Key, Hashable], other: Mapping[Key, Hashable], *, is_paired: bool
 ) -> bool:
-    """Return whether commands have other shares in the runs of one point than in those of another."""
+    """Return whether the runs of two points were timed by different commands.
+
+    The shares of the commands are compared. So if a second command has added replicates to both
+    points, they still count as timed together.
+    """
     common = own.keys() & other.keys() if is_paired else None
     first, second = (Counter(side[key] for key in common or side) for side in (own, other))
     n, m = first.total(), second.total()

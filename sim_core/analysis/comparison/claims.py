@@ -1,4 +1,4 @@
-"""Sentences together with what outputs need to know about them, so that none has to read one."""
+"""Sentences in parts, with the points that they name, so that no output has to parse a sentence."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ class Claim(NamedTuple):
 
     words: str
     points: tuple[str, ...] = ()
-    """The labels that it names, in that order."""
+    """The labels of the points that the claim names, in that order."""
     aside: str = ""
     """What follows the words in brackets."""
 
@@ -25,7 +25,7 @@ class Caution(NamedTuple):
     """A reason to doubt a claim."""
 
     gist: str
-    """Its first clause, which is enough to refer to it."""
+    """The first clause, which is enough to refer to the caution."""
     rest: str = ""
     """What follows, from the punctuation on."""
     points: tuple[str, ...] = ()

@@ -1,4 +1,22 @@
-"""One metric at all points. Verdicts, rankings and effects judge their evidence here, so they agree."""
+"""One metric at all points, with everything that limits what may be said about it.
+
+Verdicts, rankings and the effects of factors all ask the same `Column` whether a difference is a
+fact and what speaks against it. That is why they agree. `question_columns.py` makes the columns.
+
+The hardest case is a metric without any variance. Suppose that all five runs of one point give 3,
+and all five of another give 4. A t test is undefined, and the meaning depends on the cause:
+
+    the model is declared to use no randomness      `is_exact`      a fact
+    the replicates differ in another metric         `has_chance`    a fact
+    the replicates are identical in every metric    `are_copies`    not tested
+
+In the last case, the model may have ignored its seed. The five runs are then one random run, and
+the difference may be pure chance. Two kinds of metric are never facts: measured times or memory,
+and the events (0 or 1) of a random model, which easily agree in all runs.
+
+A column has two kinds of cautions. `cautions_for` gives those about how the values were obtained,
+which hold whatever the result is. `doubts` gives those that could overturn one particular claim.
+"""
 
 from __future__ import annotations
 
@@ -52,11 +70,11 @@ class Column:
     outcome: Outcome | None = None
     """None if the answer is about other numbers, and only tables of data have this metric."""
     place: int | None = 0
-    """Its place among the main outcomes, or None if it is minor. See `holm_with_priority`."""
+    """The metric's place among the main outcomes, or None if it is minor. See `holm_with_priority`."""
     n_folds: int | None = None
     expects_all_seeds: bool = False
     is_measured: bool = False
-    """Whether the values come from a clock or from memory use. Those are never facts."""
+    """Whether the values come from a clock or from memory use. Such values are never facts."""
     batch_sizes: Mapping[str, float] = field(default_factory=dict)
     """Runs per value, for the points whose runs share measurements."""
     timed_by: Mapping[str, Mapping[Key, Hashable]] = field(default_factory=dict)
@@ -71,7 +89,7 @@ class Column:
 
     @cached_property
     def values(self) -> dict[str, Values]:
-        """Of each point, with NaN for a run without a value."""
+        """The values of each point, with NaN for a run without a value."""
         return {label: own.array for label, own in self.points.items()}
 
     @cached_property
@@ -103,12 +121,12 @@ class Column:
 
     @property
     def is_derived(self) -> bool:
-        """Whether it is an expression that was chosen as an outcome, and none of the model's metrics."""
+        """Whether the column is an expression that was chosen as an outcome, and not a plain metric."""
         return self.outcome is not None and self.outcome.name != self.outcome.metric
 
     @property
     def is_main(self) -> bool:
-        """Whether it belongs to the family of tests that no other metric may weaken."""
+        """Whether the metric belongs to the family of tests that no other metric may weaken."""
         return self.place is not None
 
     @cached_property
@@ -121,7 +139,7 @@ class Column:
         return Evidence.of(self.points, (label, other), self.alpha, is_binary=self.is_binary)
 
     def are_facts(self, *labels: str) -> bool:
-        """Return whether these points each have one value, and that is not for lack of a seed."""
+        """Return whether each of these points is constant, and an ignored seed cannot be the cause."""
         if self.is_binary or self.is_measured or not (self.is_exact or self.has_chance):
             return False
         least = 1 if self.is_exact else RUNS_FOR_A_FACT
@@ -148,7 +166,7 @@ class Column:
         return label in self.batch_sizes and len(self.finite[label]) == 1
 
     def timing_cautions(self, label: str, *others: str) -> Cautions:
-        """Return a caution if a point was timed by other commands than any of the others."""
+        """Return a caution if a point was timed by other commands than one of the other points."""
         for other in others if label in self.timed_by else ():
             is_paired = sample(self.points[label], self.points[other]).is_paired
             if are_timed_apart(
@@ -171,6 +189,7 @@ class Column:
         late = np.array([self.finite[label].mean() for label in labels])
         own = np.array([np.nanmean(self.last_collected[x].array) for x in labels])
         matters = (abs(late - own) > READINGS_APART * np.maximum(abs(late), abs(own))).any()
+        # Even a small gap matters if the earlier reading has the points clearly in the other order.
         if not matters and (late[0] - late[-1]) * (own[0] - own[-1]) < 0:
             pair = labels[0], labels[-1]
             p = Evidence.of(self.last_collected, pair, self.alpha, is_binary=False).found.p
@@ -187,11 +206,11 @@ class Column:
         )
 
     def why_withheld(self, evidence: Evidence) -> Caution | None:
-        """Say why a difference does not count although it is significant, if it does not."""
+        """Return the reason to withhold a significant difference, if there is one."""
         return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else None
 
     def doubts(self, claim: Evidence) -> Iterator[Caution | None]:
-        """Yield what was seen in the values that could overturn a claim. A passed check is None."""
+        """Yield what was seen in the values that could overturn a claim. A check that passes yields None."""
         if self.expects_all_seeds and claim.sample.is_paired:
             for label, other in (claim.labels, claim.labels[::-1]):
                 seeds = self.points[other].keys()

@@ -1,4 +1,12 @@
-"""A comparison."""
+"""The comparison of a point with its baseline in one metric: its figures, and its sentence.
+
+`judging.py` makes a `Comparison`, or `over_draws.py` if inputs are uncertain. Nothing is decided
+here. The verdict selects one of three forms of sentence in `Comparison.wording`:
+
+    a finding       new is better in wait: 8 vs 10 with old (-2.00 ± 0.93, p = .008)
+    over draws      for wait, new is better than old in 97 % of draws: ...
+    anything else   new against old: wait is inconclusive: ...
+"""
 
 from __future__ import annotations
 
@@ -55,7 +63,7 @@ class Comparison:
     n_undefined: int
     """Replicates left out because the metric is undefined in them or in their baseline."""
     p_adjusted: float | None
-    """Holm-adjusted over all comparisons in the report."""
+    """The p-value after Holm's correction for its family of tests. See `report.py`."""
     smallest_effect: float | None
     replicates_needed: int | None
     """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
@@ -223,7 +231,7 @@ class Comparison:
 
     @property
     def _pairs(self) -> str:
-        """Words for the runs that the figures are of, if a point has others."""
+        """Words that limit the figures to the pairs, if a point has further runs."""
         if self.sample is None or self.sample.stored_means is None:
             return ""
         pairs = "pair" if self.found.n == 1 else "pairs"

@@ -1,4 +1,16 @@
-"""Statistical tests and power analysis for one metric."""
+"""The tests of a difference in one metric, their adjustment as a family, and their power.
+
+The functions here see only arrays. `pairing.py` has chosen the values, and `judging.py` turns the
+result into a verdict. `difference_of` takes the first case that fits:
+
+    a point has fewer than two values       no test
+    the metric is 0 or 1                    McNemar's test for pairs, or else Fisher's
+    the difference has no variance          `_constant`: equal, mere copies, or the sign test
+    anything else                           the paired t test, or else Welch's
+
+Skewed values get no test of their own, because a test of ranks would not compare means. They get a
+caution (`tails.py`). docs/explanation/statistics.md has the formulas and the sources.
+"""
 
 from __future__ import annotations
 
@@ -85,6 +97,7 @@ def difference_of(
     """
     if is_binary is None:
         is_binary = are_events(values) and are_events(baseline)
+    # After scaling, no square overflows, and one tolerance for rounding suits values of any size.
     scale = 1.0 if is_binary else scale_of(values, baseline)
     values, baseline = values / scale, baseline / scale
     found = _estimates(values, baseline, is_paired=is_paired)
@@ -239,7 +252,7 @@ def _paired(values: Values, baseline: Values) -> tuple[float, float, float]:
 
 
 def _welch(values: Values, baseline: Values) -> tuple[float, float, float]:
-    """Return the same for independent samples, whose variances may differ."""
+    """Return what `_paired` does, for independent samples whose variances may differ."""
     one, other = _variance_of_mean(values), _variance_of_mean(baseline)
     freedom = (one + other) ** 2 / (one**2 / (len(values) - 1) + other**2 / (len(baseline) - 1))
     return values.mean() - baseline.mean(), math.sqrt(one + other), freedom
@@ -251,7 +264,7 @@ def _variance_of_mean(values: Values) -> float:
 
 
 def _exact(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
-    """Test a difference of two shares: of events, or of the pairs that each side wins.
+    """Test a difference of two shares: those of the events, or of the pairs that each point wins.
 
     The interval combines the exact intervals of the two shares (Zou and Donner 2008).
     """
@@ -300,7 +313,7 @@ def _constant(found: Difference, *, are_copies: bool) -> Difference:
 
 
 EQUAL_OUTCOMES = 6
-"""So many outcomes have equal parts of the error rate. See `holm_with_priority`."""
+"""The first six outcomes have equal parts of the error rate. See `holm_with_priority`."""
 POWER = 0.8
 MAX_REPLICATES = 1_000_000
 MAX_NONCENTRALITY = 37.0

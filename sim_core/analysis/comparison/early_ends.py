@@ -1,4 +1,10 @@
-"""Notice when a difference in last values only comes from runs that end before the others."""
+"""Notice when a difference in last values only comes from runs that end before the others.
+
+In another program's table, a short run may be complete, or it may have been cut off. Suppose that a
+total grows alike at two points, but the runs of one point end at step 60 and not at 100. Their last
+values are clearly lower, although the points do not differ. So the points are compared again at the
+last step that all their runs reach, and the verdict is withheld if the difference is not there.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +17,7 @@ from quorumlab.sim_core.analysis.comparison.pairing import Key, RunValues
 from quorumlab.sim_core.analysis.courses import Course
 
 Courses = Mapping[str, Mapping[Key, Course]]
-"""By point and run."""
+"""The course of a metric in each run, by the point's label and the run's key."""
 LENGTH_LEVEL = 0.2
 
 

@@ -1,7 +1,8 @@
-"""The released field `effects` of a ranking. Answers use the stronger tests of `sweeps`.
+"""The field `effects` of a ranking, which releases have promised. Answers use the tests of `sweeps`.
 
 The F tests do not assume equal variances or correlations. They are those of Greenhouse and
 Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
+The tests of `sweeps` are stronger, and share only `tail_caution` with this module.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ class Effect:
 
     factors: tuple[str, ...]
     means: tuple[tuple[str, float], ...]
-    """Of one factor: each value, with the mean over all other factors."""
+    """For the effect of one factor: each of its values, with the mean over all other factors."""
     p: float | None
     """None if the effect is the same in every replicate."""
     p_holm: float | None

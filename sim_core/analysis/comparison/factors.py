@@ -122,7 +122,7 @@ def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
 
 
 def _name_of(key: str) -> str:
-    """A parameter that is called `kind` has the key of its section, as the choice of a group does."""
+    """Return a factor's name. A parameter called `kind` is stored under the key of its section."""
     return "kind" if key == "parameters" else key.removeprefix("parameters.")
 
 

@@ -1,4 +1,12 @@
-"""The question of a comparison, and its results."""
+"""The `Question` of a comparison, and the `Report` of its results. `report.py` makes a report.
+
+A report is data, and users get it as comparison.json. What outputs show is the `Findings` of
+`sim_core/findings`, which are made from it.
+
+Scripts rely on `Report.comparisons` having a row for each point and metric. So the comparisons in
+outcomes that quorumlab has chosen, such as `max(ill)`, are kept apart in `of_expressions`.
+`Report.of_outcomes` joins the two for an answer.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +71,7 @@ class Question:
     percentiles: tuple[float, ...] = ()
     tradeoff: TradeOffConfig | None = None
     one_at_a_time: tuple[str, ...] = ()
-    """The factors of such a design."""
+    """The factors of `design=one_at_a_time`, or none for any other design."""
     is_sampled: bool = False
     """Whether a design has drawn the points."""
     is_table: bool = False
@@ -71,7 +79,7 @@ class Question:
     with_bands: bool = False
     with_effects: bool = True
     with_verdicts: bool = True
-    """Without them, no point is compared with the baseline, and only the first metric is ranked."""
+    """Without verdicts, no point is compared with the baseline, and only the first metric is ranked."""
 
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
@@ -94,11 +102,13 @@ class Question:
 
     @property
     def leaves_outcomes_open(self) -> bool:
-        """Whether it names no metrics, so that outcomes are to be chosen."""
+        """Whether the question names no metrics, so that outcomes are to be chosen."""
         return not self.metrics and self.race is None
 
     def metrics_for(self, asked: Sequence[str]) -> tuple[str, ...]:
-        """Return other metrics, if there are any. One without a direction keeps that of this question.
+        """Return the asked metrics, or else the question's own.
+
+        An asked metric without a direction keeps the direction that it has in this question.
 
         >>> Question(metrics=("wait:lower", "cost:lower")).metrics_for(["wait", "cost:higher", "n"])
         ('wait:lower', 'cost:higher', 'n')
@@ -137,7 +147,7 @@ class Report:
     of_expressions: tuple[Comparison, ...] = ()
     """Comparisons in the outcomes that are expressions. Scripts expect only metrics in `comparisons`."""
     suggestions: tuple[Outcome, ...] = ()
-    """What would describe a metric better than the last value, which the user has asked for."""
+    """Outcomes that would describe a named metric better than its last value does."""
     means: Mapping[str, Interval] = field(default_factory=dict)
     """By metric, if there is only one point."""
     uncertainty: Uncertainty | None = None
@@ -147,11 +157,11 @@ class Report:
     bands: tuple[Bands, ...] = ()
     """See `stored_bands.with_bands`."""
     batched: tuple[str, ...] = ()
-    """The metrics in which runs share measurements. Their sample sizes count these."""
+    """The metrics in which runs share measurements. Their sample sizes count the measurements."""
     sweep: Sweep | None = field(default=None, repr=False, compare=False)
     """How the metrics depend on the factors, if the points can show that."""
     is_sweep: bool = False
-    """Whether that is the answer. Otherwise the verdicts are."""
+    """Whether the `sweep` is the answer. Otherwise the verdicts are."""
 
     @property
     def n_points(self) -> int:
@@ -167,7 +177,7 @@ class Report:
 
     @property
     def is_at_last_step(self) -> bool:
-        """Whether "at the last step" can be said of the whole answer, since no outcome is about more."""
+        """Whether "at the last step" can be said of the whole answer, since no outcome is an expression."""
         return self.is_last_step and not any(c.is_derived for c in self.outcomes.values())
 
     @cached_property

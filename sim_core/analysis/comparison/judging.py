@@ -1,4 +1,28 @@
-"""Decide the verdict on one point and its baseline in one metric."""
+"""Decide the verdict on a point and its baseline in one metric, and what speaks against it.
+
+A p-value assumes that the runs are independent, and that those with a value stand for all. Neither
+need be true. So `judged` first gets the verdict of the test (`verdicts.verdict_of`), and then asks
+whether that verdict can stand:
+
+1. If all runs of a point share one measurement of time or memory, the verdict becomes `not tested`.
+2. If missing runs could overturn it (`cautions.could_be_turned`), or if the difference only comes
+   from runs that end early (`early_ends.py`), it becomes `too many missing runs`.
+3. A verdict that stands gets the cautions of `Column.doubts`. They change no figure.
+4. `too few replicates` gets an estimate of how many would do.
+
+Steps 2 and 3 also apply to `equal` and `no difference shown`. These are claims too, namely that the
+difference is below the smallest effect, and users act on them.
+
+For example, the baseline's mean is 100, so the smallest effect is 5. With ten pairs:
+
+    +8 ± 2                              higher
+    +1 ± 2                              no difference shown
+    +3 ± 6                              too few replicates
+    +8 ± 2, and two runs have failed    too many missing runs
+
+The last verdict is withdrawn because failures are rarely random: the runs that failed may be just
+those in which the point does badly.
+"""
 
 from __future__ import annotations
 
@@ -69,6 +93,7 @@ def judged(
     if verdict == Verdict.TOO_FEW:
         plan = needed(found, least, question.alpha, n_tests)
         settling = to_settle(found, least, question.alpha, n_tests)
+    # The estimates count measurements, but the user sets replicates, and several may share one.
     runs_per_value = max(column.batch_sizes.get(label, 1) for label in evidence.labels)
     plan, settling = (n and round(n * runs_per_value) for n in (plan, settling))
     return Comparison(

@@ -1,4 +1,14 @@
-"""Comparisons under uncertain inputs. The answer is a range and a chance, not a p-value."""
+"""Comparisons under uncertain inputs. The answer is a range and a chance, and not a p-value.
+
+More draws make any mean difference significant, but the user stays as uncertain about the inputs as
+before. What helps a decision is how the difference varies over the draws. For example, a difference
+with the mean -3 and the standard deviation 5 is negative in 73 % of the draws. Its verdict is
+`uncertain`, however many draws there are. `_verdict` has the rule.
+
+A column has one value for each draw (`analysis/per_draw.py`), and `analysis/uncertainty` has the
+mathematics. `Draws` keeps the single runs too, to tell the inputs' share of the spread from that of
+the model's own randomness.
+"""
 
 from __future__ import annotations
 

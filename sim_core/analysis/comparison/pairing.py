@@ -1,4 +1,31 @@
-"""Pair runs with those of the baseline, and list the runs that are left out."""
+"""Decide which runs of two points are compared, and whether in pairs. List the runs that are left out.
+
+Runs with the same *key*, which is their seed and replicate number, share their random numbers. Their
+difference is free of the noise that they share, so two points are compared in pairs wherever they
+have keys in common. But the keys do not always match: runs fail, a point gets more replicates than
+another, or two experiments have different seeds. `sample` decides:
+
+1. Points without a common key are two independent samples.
+2. Otherwise they are compared in pairs. A pair is left out if either run lacks a finite value.
+3. One point may have runs with keys that the other lacks. All runs then count as independent
+   samples if that is more precise, and the pairs are under half of the runs or contradict them.
+
+Points that have the same keys are always paired, even where pairing adds variance. To choose the
+test by its result would bias it.
+
+A run is *lost* if it has failed or is quarantined, and a value is *undefined* if a finished run has
+none. Both stay in `Observations.all_values`, so that `cautions.py` can ask whether they could
+overturn the verdict. A run that has not ended yet is in neither.
+
+In this example, the third run has no value. The point is higher in both pairs, although the mean
+of its runs is lower than the baseline's:
+
+>>> baseline = RunValues.of({(1, 0): 10.0, (1, 1): 20.0, (1, 2): 30.0})
+>>> point = RunValues.of({(1, 0): 11.0, (1, 1): 22.0, (1, 2): np.nan})
+>>> found = sample(point, baseline)
+>>> found.values.tolist(), found.baseline.tolist(), found.stored_means
+([11.0, 22.0], [10.0, 20.0], (16.5, 20.0))
+"""
 
 from __future__ import annotations
 
@@ -24,8 +51,9 @@ Pairs = NDArray[np.intp]
 class RunValues(Mapping[Key, float | None]):
     """A metric in the runs of a point that have ended: NaN if undefined, None if the run is lost.
 
-    The values are an array. `places` says where each run's is, in the order of the keys. All metrics
-    share it, and so do all points with the same seeds.
+    The values lie in `array`, in the order of their keys, and `places` gives the index of each key.
+    All metrics share that mapping, and so do all points with the same seeds. That saves memory, and
+    lets `_common` pair such points without looking at their keys.
     """
 
     __slots__ = ("array", "is_lost", "places")
@@ -60,7 +88,7 @@ class RunValues(Mapping[Key, float | None]):
 
 
 class EndedRuns:
-    """The runs of some points that have ended, each point's in the order of their keys."""
+    """The finished and the lost runs of some points, in the order of their keys."""
 
     def __init__(self, records: Iterable[RunRecord], labels: Sequence[str]) -> None:
         """Runs of other points are left out."""
@@ -121,16 +149,14 @@ class LeftOut:
 def values_by_point(
     records: Iterable[RunRecord], labels: Sequence[str], metric: str
 ) -> dict[str, RunValues]:
-    """Return the outcomes of each point."""
+    """Return the values of a metric at each point."""
     return EndedRuns(records, labels).values(metric)
 
 
 def sample(runs: RunValues, baseline: RunValues) -> Observations:
-    """Return the values to compare, paired if point and baseline share any replicate.
+    """Return the values of two points to compare: in pairs, or as two independent samples.
 
-    Runs of one seed and replicate share their random numbers, and runs of another seed or
-    replicate are independent; so points without common replicates are two samples. So are points
-    whose other runs tell more than their pairs, if those are most of the runs or contradict the pairs.
+    The module's docstring gives the rule.
     """
     common = _common(runs, baseline)
     pairs, n_common = _sample(runs, baseline, common), common.shape[1]
@@ -189,7 +215,7 @@ def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Observations
 
 
 def as_values(outcomes: Iterable[float | None]) -> Values:
-    """Return outcomes as an array, with NaN for a lost run."""
+    """Return the values of runs as an array, with NaN for a lost run."""
     return np.array([*outcomes], dtype=np.float64)
 
 

@@ -1,4 +1,10 @@
-"""Make the `Column` of each metric that a question is about."""
+"""Choose the metrics that a question is about, and make a `Column` of each.
+
+Much of what decides a verdict cannot be seen in the values of two points. Whether a constant is
+exact depends on the other metrics, and whether a time counts depends on how it was measured. This
+module looks at the whole records once, and notes such things in the column. Verdicts, rankings and
+effects then need only the column.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +78,7 @@ def columns_of(
     is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
     are_identical = are_copies(records)
     priced = _priced(question.tradeoff, meanings)
-    # What the user has named or described counts in full, however late it comes.
+    # Place 0 gives a metric that the user has named or described its full part of the error rate.
     places = {
         each.name: 0
         if each.name in meanings.declared or meanings.is_asked_for(each.name)
@@ -91,6 +97,7 @@ def columns_of(
         points = (
             ended.values(metric) if units is records else values_by_point(units, labels, metric)
         )
+        # An exact test of events would count copies of one run as independent evidence.
         is_binary = is_binary_metric(units, metric) and not (are_identical and _differ(points))
         courses: dict[str, dict[Key, Course]] = {}
         for r in with_courses:
@@ -119,7 +126,7 @@ def columns_of(
 
 
 def _differ(points: Mapping[str, RunValues]) -> bool:
-    """Return whether the runs have more than one outcome. Being lost and being undefined are two."""
+    """Return whether the runs have more than one value. "Lost" and "undefined" each count as one."""
     values = np.concatenate([own.array[~own.is_lost] for own in points.values()])
     return len(np.unique(values)) + any(own.n_lost for own in points.values()) > 1
 

@@ -1,8 +1,22 @@
-"""Which point is best: the best mean, and the points that cannot be ruled out.
+"""Find the point with the best mean, and the points that cannot be ruled out as the best.
 
-Subset selection after Nelson, Swann, Goldsman and Song (2001): a point is ruled out if another
-beats it in a one-sided test at the level alpha / (k - 1). Where the report has a verdict on two
-points, that verdict decides instead.
+Among many points, the best mean is partly luck. So a ranking names a set of points that contains
+the truly best one, with the confidence 1 - alpha. `rank_points` takes these steps:
+
+1. It orders the points by their means. The first one is the *leader*.
+2. It rules out each point that another beats in a one-sided test at the level alpha / (k - 1), for
+   k points. That is the subset selection of Nelson, Swann, Goldsman and Song (2001).
+3. It adds a caution if a point was ruled out only by comparisons that have a caution themselves.
+
+Two other results go before the test of step 2, so that an answer never contradicts itself:
+
+- If the report has a verdict on two points, that verdict says whether one beats the other.
+- After a sequential selection (a `Race`, see `analysis/selection.py`), the points that remain in it
+  are the set. A second test would bring back every point that got few replicates because it had
+  lost. The selection is set aside if a point that it has dropped leads in all stored runs.
+
+For example, a, b and c have the means 10, 9.8 and 5, and higher is better. If a beats c but not b,
+the sentence says that a has the highest mean, and that b could also be the best.
 """
 
 from __future__ import annotations
@@ -42,7 +56,7 @@ MAX_TESTS = 10_000
 """With more pairs, points are only tested against the leaders, which rules out fewer."""
 MAX_DOUBTED = 3
 MAX_CHECKED = 20
-"""Points that are checked for a caution, the closest that are ruled out."""
+"""Of the points that are ruled out, this many are checked for a caution, the closest to the leader."""
 Decided = Mapping[tuple[str, str], bool]
 """Whether the first of two points beats the second, where the report has a verdict on them."""
 
@@ -56,7 +70,7 @@ class Standing(NamedTuple):
     mean: float
     can_be_best: bool
     behind: float | None
-    """Its mean difference from the leader, on the seeds that they share."""
+    """The point's mean difference from the leader, on the seeds that they share."""
     low: float | None
     high: float | None
     chance_best: float | None = None
@@ -210,6 +224,8 @@ class _Field:
         self.column, self.decided = column, decided
         self.sign = column.sign
         values = column.values
+        # A hopeless point has an infinitely bad value. An unknown point has an infinite value or
+        # too many missing ones, so that the mean of its finite values cannot be trusted.
         self.hopeless = {x for x in column.finite if (self.sign * values[x] == -math.inf).any()}
         self.unknown = {
             label
@@ -217,7 +233,7 @@ class _Field:
             if np.isinf(values[label]).any() or np.isnan(values[label]).mean() >= MANY_MISSING
         }
         self.winners: dict[str, list[str]] = {}
-        """By point, those that beat it according to the verdicts."""
+        """For each point, the points that beat it according to the verdicts."""
         for (winner, loser), beats in decided.items():
             if beats:
                 self.winners.setdefault(loser, []).append(winner)
@@ -263,7 +279,7 @@ class _Field:
         return not (column.has_unequal_ends and column.why_withheld(column.evidence(winner, loser)))
 
     def rivals(self, label: str, ahead: Sequence[str]) -> Iterator[str]:
-        """Yield the points that rule one out. `ahead` are those to test it against.
+        """Yield the points that rule out a point. `ahead` are the points to test it against.
 
         A point that has a verdict against the leader stays or leaves by verdicts alone.
         """
@@ -325,7 +341,8 @@ def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
 def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], Claim] | None:
     """Return the points that remain in a selection, and the end of the sentence about them.
 
-    Return None if later runs have put a point ahead that it had dropped.
+    Return None if the selection cannot decide the ranking, above all if later runs have put a point
+    ahead that the selection had dropped.
     """
     remaining, waiting = _selection(field, race)
     if order[0] not in remaining or order[0] in field.winners:

@@ -1,4 +1,25 @@
-"""Compare all points with a baseline: the one place where a `Report` is made."""
+"""Compare all points with a baseline: the one place where a `Report` is made.
+
+`compare` first computes the evidence for every point and metric, then adjusts all p-values, and only
+then judges each difference. It cannot judge as it goes, because each adjusted p-value depends on
+all the others.
+
+The families of tests are formed here:
+
+- The comparisons with the baseline are adjusted together, over all points and metrics. The main
+  outcomes are adjusted only among themselves, so that a model's by-products cannot weaken them (see
+  `holm_with_priority`). Comparisons over the draws of uncertain inputs have no p-value, and stay out.
+- The effects of factors are a family of their own (`sweeps/analysis.py`).
+- `compare_pairs` makes one family of comparisons that each have their own baseline, as when each
+  point is compared with itself before an edit.
+
+For example, two points besides the baseline and three main outcomes give six tests. The smallest
+p-value must then be below 0.05 / 6. Twenty further metrics that are minor do not change that.
+
+A report can hold both verdicts and effects of factors. `_is_sweep` decides which of them are the
+answer. `rate=1,2,3` asks how the results depend on `rate`. Three named policies, or a baseline that
+the user has chosen, ask how the points compare.
+"""
 
 from __future__ import annotations
 
@@ -75,6 +96,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     adjusted = holm_with_priority(
         [None if drawn else e.found.p for e, drawn in zip(found, are_drawn, strict=True)], ranks
     )
+    # This counts only the tests of the main outcomes. It serves to estimate the replicates needed.
     n_tests = sum(None not in pair for pair in zip(adjusted, ranks, strict=True))
     points = points_of(labels, records)
     factors = factors_of(points)
@@ -87,6 +109,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
             places, found, adjusted, are_drawn, strict=True
         )
     )
+    # A selection gives points unequal numbers of runs on purpose, so none is reported as unpaired.
     paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
     directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
     directions = directions if question.with_verdicts else directions[:1]
@@ -133,7 +156,8 @@ def compare_pairs(
 ) -> tuple[Comparison, ...]:
     """Return one family of comparisons, each given by its point, its baseline and its metric.
 
-    One whose pairs are all equal could never be significant, so it weakens no other (Tarone 1990).
+    A comparison whose pairs are all equal could never be significant. It stays out of the family,
+    so that it weakens no other test (Tarone 1990).
     """
     records, needed_metrics = per_draw(runs), {metric for *_, metric in places}
     metrics = [name for name in directed(question.metrics) if name in needed_metrics]
@@ -164,7 +188,7 @@ def _sweep(
     columns: Sequence[Column],
     question: Question,
 ) -> Sweep | None:
-    """Analyse the effects on the compared metrics, and on those that were only too many to compare."""
+    """Analyse the effects on the compared metrics, and on those beyond the limit of tables."""
     if not question.with_effects or question.one_at_a_time or question.n_folds:
         return None
     layout = layout_of(points, is_sampled=question.is_sampled)
@@ -236,6 +260,7 @@ def _percentiles(
 def _ranking(
     column: Column, comparisons: Sequence[Comparison], factors: Sequence[Factor], question: Question
 ) -> Ranking | None:
+    """Return the ranking in one metric. It takes over the verdicts, so that the two agree."""
     better, race = column.meaning.better, question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
         race = None

@@ -1,4 +1,9 @@
-"""The sentences of an answer."""
+"""The `Answer` of a study and its `Statement`s, with the parts that all kinds of answer share.
+
+A statement keeps its claim, its cautions and the points that it names apart. An output can
+therefore stress or shorten a part without parsing the sentence. And `said_once` can see that two
+statements have the same caution, and let the second one refer to the first.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ class Statement(NamedTuple):
     lead: str = ""
     """The start of the claim, which is worth stressing."""
     verdict: Verdict | None = None
-    """Of a finding. A sole winner without a caution is `better`."""
+    """The verdict, if the statement is a finding. A sole winner without a caution is `better`."""
     points: tuple[str, ...] = ()
     """The labels that the claim names, each once, in that order."""
     aside: str = ""
@@ -55,7 +60,7 @@ class Answer:
     notes: tuple[str, ...]
     """What is true of all statements, and what to ask next. Each is said once, below them."""
     legend: str = ""
-    """The one of the `notes` that explains ± and p."""
+    """The note among the `notes` that explains ± and p."""
 
     @property
     def texts(self) -> list[str]:

@@ -1,4 +1,10 @@
-"""The answer of a sweep."""
+"""Choose the sentences of a sweep's answer. `sweeps/sentences.py` words them.
+
+Missing runs come first, because they limit all that follows. Then each outcome with a finding gets
+a sentence, in the order of the outcomes and not in that of their p-values. A model may have dozens,
+so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`. The
+remaining outcomes are only named.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +33,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import FEW_SEEDS, Resp
 
 BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
 MAX_RESPONSES, ROOM = 8, 900
-"""The outcomes of a sweep that get a sentence, and the characters after which no further one does."""
+"""The most outcomes that get a sentence, and the number of characters after which no further one does."""
 ROOM_FOR_DETAILS = 400
 """After so many characters, sentences are brief."""
 
@@ -45,6 +51,7 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
     is_ranked = has_groups = False
     for response in found:
         is_full = len(told) >= MAX_RESPONSES or sum(len(each.text) for each in statements) > ROOM
+        # If only one outcome is left, it gets its sentence in place of a line that names it.
         if is_full and response is not found[-1]:
             break
         told.append(response)

@@ -1,8 +1,21 @@
-"""Cautions about outcomes that some runs have shown, and that could overturn a verdict.
+"""Cautions about extreme values that some runs have shown, and that could overturn a verdict.
 
-A mean is too certain if its runs have missed the far end of a long tail. That alone is true of any
-verdict. One gets a caution if a tail was seen, at its points or at another, that works against it
-and is large against the effect.
+A mean is too certain if its runs have missed the far end of a long tail. That could be said of any
+verdict, so it is no reason for a caution. A verdict gets one only if a tail was seen, at its two
+points or at another, that works against the verdict and is large enough. `Tails.caution` asks:
+
+1. How far could the interval move before the claim falls? That is `Evidence.room`.
+2. How common can a value be that none of the runs has shown? That is `unseen_share`.
+3. How far out must such values lie to use up the room? That is `least`: the room over that share.
+4. Was a long tail seen on the dangerous side, and does `REACH` times its length exceed `least`?
+
+For example, a point is lower than the baseline by 3 ± 2 in ten pairs, so the room is 1. Ten runs can
+miss values that have a chance of 31 %, so `least` is 3.2. If the point has a long tail upwards that
+ends 2 above its median, values at 6 are conceivable, and the verdict gets a caution. A long tail
+downwards gives none, since more of those runs would only strengthen the verdict.
+
+`_two_groups` and `_mostly_zero` cover two cases in which no tail is seen. The constants are rules of
+thumb, and `tests/support/statistics/error_rates.py` measures how well they work.
 """
 
 from __future__ import annotations
@@ -80,7 +93,7 @@ class Tails:
         return seen or self._mostly_zero(evidence)
 
     def _mostly_zero(self, evidence: Evidence) -> Caution | None:
-        """Name a point that is nearly always 0, if its rival shows that outcomes here come by chance."""
+        """Name a point that is nearly always 0, if its rival shows that other values come by chance."""
         least = evidence.room / unseen_share(evidence.n, evidence.alpha) / self._scale
         for label, other in (evidence.labels, evidence.labels[::-1]):
             own, theirs = self._points[label], self._points[other]
@@ -100,7 +113,7 @@ class Tails:
         """Name a tail that could move one point by `least` more than another, in scaled units."""
         theirs = self._tail(other, side)
         for tail, reach in self._seen(label, other, side):
-            # A like tail of the other point would move that as well.
+            # A similar tail at the other point would move that point's mean the same way.
             is_alike = theirs.skew > min(SKEWED, ALIKE * tail.skew)
             shared = theirs.reach * SHARED if is_alike else 0.0
             if REACH * (reach - shared) > max(least, 0.0):
@@ -124,7 +137,10 @@ class Tails:
         return size / self._scale
 
     def _seen(self, label: str, other: str, side: int) -> Iterator[tuple[Tail, float]]:
-        """Yield the long tails that a point has or may have, each with its reach at that point."""
+        """Yield the long tails that a point has or may have, each with its reach at that point.
+
+        A tail at a third point counts too, since it shows what the model can do in rare runs.
+        """
         own = self._tail(label, side)
         if self._is_long(own) or self._may_be_long(label, other, side):
             yield own, own.reach
@@ -138,6 +154,8 @@ class Tails:
     def _new_tail(self, label: str, side: int) -> Tail:
         values = self._points[label]
         median = float(np.median(values))
+        # Scaled values are below 2. The shift makes the tolerance for rounding relative to the
+        # largest value of all points, and not to this point's own values.
         if is_constant(values + 4):
             return Tail(label, median, 0.0, 0.0)
         skew = float(np.mean(((values - values.mean()) / values.std()) ** 3))

@@ -96,7 +96,10 @@ def tornados(
 
 
 def _is_clear(column: Column, signs: Mapping[str, int], level: float) -> bool:
-    """Return whether a sum of points, each with its sign, differs from 0. One run cannot say otherwise."""
+    """Return whether a sum of points, each with its sign, differs from 0.
+
+    If there is no p-value, as with a single run of each point, the sum counts as clear.
+    """
     if column.batch_sizes.keys() & signs.keys():
         return _is_clear_without_pairs(column, signs, level)
     _, values = complete_draws([column], list(signs))

@@ -39,7 +39,7 @@ class TradeOff:
     """What turns the options' numbers back into those of the metrics."""
     options: tuple[Option, ...]
     is_priced: bool
-    """Whether the user has named them as cost and effect."""
+    """Whether the user has named the metrics as cost and effect."""
     certainty: dict[str, str | None]
     """For the first dominated points, words for how sure that is."""
     draws: dict[str, Values] = field(default_factory=dict)

@@ -1,4 +1,11 @@
-"""Verdicts: better, worse, no relevant difference, or too few replicates."""
+"""The verdicts, the rule that gives one from a test, and the replicates that an open one needs.
+
+A difference is held against two limits. It is a finding if its adjusted p-value is below alpha. It
+is `no difference shown` only if its whole interval lies within the `SmallestEffect`. Everything in
+between is `too few replicates`, because a large p-value does not show that two points are the same.
+
+`judging.py` can still withdraw the verdict, and has examples. `comparison.py` puts it into words.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +37,9 @@ class Verdict(StrEnum):
     TOO_FEW = "too few replicates"
     """A relevant difference is neither detected nor ruled out."""
     INCOMPLETE = "too many missing runs"
-    """The runs with a value give a verdict, but the others, or those that end early, could overturn it."""
+    """The runs with a value give a verdict, but missing runs, or runs that end early, could
+    overturn it.
+    """
     UNTESTED = "not tested"
     """The points differ, but all replicates of each are identical in every metric."""
     UNCERTAIN = "uncertain"
@@ -43,7 +52,7 @@ MIN_MEAN = 0.2
 """Floor on the baseline's mean when computing a relative effect for a metric from 0 to 1."""
 FINDINGS = frozenset([Verdict.BETTER, Verdict.WORSE, Verdict.HIGHER, Verdict.LOWER])
 EXPLAINED = frozenset([Verdict.INCOMPLETE, Verdict.UNTESTED, Verdict.UNDEFINED])
-"""Their caution is the reason for the verdict."""
+"""The verdicts whose caution is their reason. Their sentences give it as such, and not as a caution."""
 
 
 @dataclass(frozen=True)
@@ -96,9 +105,9 @@ def verdict_of(
 ) -> Verdict:
     """Return the verdict on a difference.
 
-    A large p-value does not show that there is no difference. That verdict needs an interval
-    within ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, the
-    difference is the same in every run, and that is not for lack of a seed.
+    A large p-value does not show that there is no difference. That verdict needs an interval within
+    ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, the difference is
+    the same in every run, and an ignored seed cannot be the cause.
     """
     if found.difference is None:
         return Verdict.UNDEFINED

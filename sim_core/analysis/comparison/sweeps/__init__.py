@@ -1,1 +1,41 @@
-"""How the results of a sweep depend on its factors."""
+"""Find out how the results of a sweep depend on its factors, and say only what holds.
+
+Verdicts against a baseline are no answer to a sweep of 36 points. The user wants to read "deaths
+fall with dose, mostly between 2 and 4, but only where treated is true". Every part of such a
+sentence is a claim that noise or averaging can make false. So tests first decide *whether* a factor
+matters, and only then do milder checks describe *how*. See docs/explanation/statistics.md, under
+"Effects of factors", for the mathematics.
+
+Terms
+-----
+
+- A *level* is a value of a factor. A *level code* is its place among the factor's levels, from 0,
+  as in a categorical of pandas. `codes` always means level codes here.
+- A *cell* is a combination of levels that has a point. Points form a *grid* if they fill enough of
+  all combinations, and a combination without a point is a *hole*. Other points are *scattered*.
+- An *effect* belongs to one factor, or to a pair of factors that *interact*. It is *shown* if it is
+  a finding. The factors that a factor interacts with are its *partners*.
+- A `Response` holds the effects on one outcome, and a `Sweep` all responses (`effect`).
+- A *curve* is the means over one factor. A *slice* is the curve at fixed levels of some other
+  factors, and a *line* is the curve at fixed levels of all of them.
+
+The order of events
+-------------------
+
+1. `layout` finds the factors, and decides whether the points are a grid or scattered.
+2. `analysis.sweep_of` has each outcome tested: by `grid`, with the weights of `contrasts` and the
+   noise of `estimates`, or else by `scattered`. `two_groups` looks for runs that split in two.
+3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of those
+   that fail.
+4. When a sentence on a grid is needed, `slices` decides what may be claimed. It asks `shapes`
+   whether a curve rises or peaks, `thresholds` where it changes, and `curve_checks` whether each
+   slice agrees. The claims are values (`curve_claims`).
+5. `clauses` words the claims, and `sentences` joins them. `../sweep_answer.py` chooses among those.
+
+For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the
+two factors interact. Step 4 therefore looks at two slices, of which one is flat and one rises. The
+claim is "rises with dose only where treated is true", although the mean curve simply rises.
+
+After a change here, run `python -m tests.support.statistics.claims 2000`. It checks the claims
+against surfaces whose formulas are known.
+"""

@@ -1,4 +1,13 @@
-"""Test how each outcome of a sweep depends on the factors. The results keep the order of the outcomes."""
+"""Test how each outcome of a sweep depends on the factors, and adjust all those tests as one family.
+
+`grid.py` and `scattered.py` look at one outcome at a time, so the shapes that they return are
+provisional. `_adjusted` then sees all p-values, and withdraws the shape of each effect that fails.
+
+For example, two factors and three outcomes give nine tests: for each outcome, one of each factor
+and one of the pair. If the smallest p-value is 0.02, it becomes 0.18, and "rises" becomes "unclear".
+
+The results keep the order of the outcomes, except that constants go last.
+"""
 
 from __future__ import annotations
 
@@ -70,14 +79,17 @@ def sweep_of(
 
 
 def _may_have_groups(column: Column) -> bool:
-    """The spread and the time of a peak split into groups wherever their metric does. Once is enough."""
+    """Return whether to look for two groups of runs in an outcome.
+
+    A spread or the time of a peak splits wherever its metric does, and saying so once is enough.
+    """
     if column.outcome is None or column.is_binary:
         return False
     return column.outcome.statistic != Statistic.SPREAD and not column.outcome.is_time
 
 
 def _without_idle_groups(response: Response) -> Response:
-    """Two groups that occur at every point are no finding on a further metric without effects."""
+    """Drop the two groups of an outcome without effects, if both groups occur at every point."""
     if response.groups is None or response.has_sentence:
         return response
     cut, points = response.groups.cut, response.column.finite.values()
@@ -118,9 +130,10 @@ def _smallest(column: Column, smallest: SmallestEffect) -> float | None:
 def _adjusted(responses: Sequence[Response], alpha: float) -> Iterator[FactorEffect]:
     """Yield all effects with Holm's p-values, and without the shapes that these no longer support.
 
-    Two kinds of effect are still told, as `unconfirmed`. One is far above the scatter of two or
-    three replicates. The other is significant by itself, in one of the first outcomes, and its
-    factor is known to matter for another outcome. So a factor without any effect gains no finding.
+    Two kinds of effect that fail are still reported, as `unconfirmed`. One is far above the scatter
+    of two or three replicates. The other is significant by itself, in one of the first outcomes,
+    and its factor is known to matter for another outcome. So a factor without any effect gains no
+    finding.
     """
     effects = [effect for response in responses for effect in response.effects]
     places = [response.column.place for response in responses for _ in response.effects]

@@ -1,4 +1,4 @@
-"""The words for what one factor does, such as `rises with dose only where treated is True (60 to 100)`."""
+"""The words for what one factor does, such as `rises with dose only where treated is true (60 to 100)`."""
 
 from __future__ import annotations
 

@@ -2,6 +2,11 @@
 
 Only cells that agree in all other factors are compared. So a hole in the grid cannot pass the
 effect of one factor on to another.
+
+For example, a metric depends only on `b`, and the cell with the highest `a` and the highest `b` is
+missing. A plain mean over `b` would then differ at the highest `a`, and `a` would seem to matter. A
+`Term` puts the cells with the same `b` into one *group*, and compares cells only within a group.
+A *contrast* is a weight for each cell, and the weights add up to 0 in every group.
 """
 
 from __future__ import annotations
@@ -24,19 +29,22 @@ class Term:
     """A main effect or an interaction, on the cells that have values."""
 
     def __init__(self, codes: Codes, axes: Sequence[int], are_ordered: Sequence[bool]) -> None:
-        """`codes` are those of the cells, and `are_ordered` says of every factor if it is numeric."""
+        """`codes` are the level codes of the cells. `are_ordered` says which factors are numeric."""
         self.axes, self._are_ordered = tuple(axes), [are_ordered[axis] for axis in axes]
         found = [np.unique(codes[:, axis], return_inverse=True) for axis in axes]
         self.levels = [levels for levels, _ in found]
-        """For each of its factors, the codes that occur."""
+        """For each factor of the term, the level codes that occur."""
         self.places = [places for _, places in found]
-        """For each of its factors, the place of each cell among these."""
+        """For each factor of the term, the place of each cell's level among those `levels`."""
         self.groups = group_codes(codes, axes)
         self._n_cells = math.prod(map(len, self.levels))
         self._with_holes = np.flatnonzero(np.bincount(self.groups) < self._n_cells)
 
     def isolated(self, values: Values) -> Values:
-        """Return values of the cells without all that the other factors, or either of two, explain."""
+        """Return the values of the cells without what the other factors explain.
+
+        For an interaction, what each of its two factors explains alone is removed too.
+        """
         if len(self.axes) == 1:
             return _centred(values, self.groups)
         rest = values
@@ -59,7 +67,7 @@ class Term:
 
     @property
     def is_estimable(self) -> bool:
-        """Whether any cells differ in its factors alone."""
+        """Whether any cells differ in the term's factors alone."""
         return min(map(len, self.levels)) > 1 and bool(np.abs(self.contrasts).max() > 1e-9)
 
     def fitted(self, means: Values) -> Values:
@@ -69,7 +77,7 @@ class Term:
 
     @cached_property
     def profile(self) -> Any:
-        """Of one factor, `[cells, levels]`: the weights of its means, as if the grid were complete."""
+        """The weights `[cells, levels]` of a single factor's mean curve, as if the grid were complete."""
         (places,) = self.places
         if not len(self._with_holes):
             is_small = len(places) <= MAX_DENSE  # a sparse matrix takes longer to make
@@ -90,7 +98,7 @@ class Term:
         return apart + (1 / len(places) - apart @ is_at.mean(axis=0))[:, None]
 
     def lines_through(self, places: Sequence[int]) -> Codes:
-        """Of one factor, `[lines, places]`: the cells at these levels that agree in all other factors."""
+        """Return the cells `[lines, places]` of the lines that have all these levels of a single factor."""
         cells = np.full((self.groups.max() + 1, len(self.levels[0])), -1)
         cells[self.groups, self.places[0]] = np.arange(len(self.groups))
         chosen = cells[:, list(places)]

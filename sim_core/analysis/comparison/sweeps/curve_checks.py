@@ -33,7 +33,9 @@ from quorumlab.sim_core.analysis.events import ROUNDING
 SAME_HEIGHT = 0.08
 """Two means are alike only within this share of their curve's range, however noisy they are."""
 SETBACK, LARGE_SETBACK = 0.1, 0.3
-"""Shares of the range. A rise with the first is a rise "overall", and one with the second is no rise."""
+"""Shares of the range. With a setback of the first size, a curve rises "overall". With one of the
+second size, it does not rise.
+"""
 SURE_TURN = 4.5
 """The standard errors from which a small side of a turn is trusted."""
 WEAKER = 0.8
@@ -41,7 +43,7 @@ WEAKER = 0.8
 
 
 class Kind(NamedTuple):
-    """What slices must share to be joined."""
+    """The shape and the turn of a slice. Slices of the same kind can be joined into one claim."""
 
     shape: Shape
     turn: Any = None
@@ -153,7 +155,11 @@ def turns_back(curve: Curve, shape: Shape) -> bool:
 
 
 def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple[Threshold, ...]:
-    """Return the slice that changes first and the one that changes last, if their halves do not overlap."""
+    """Return the slice that changes first and the one that changes last, if they clearly differ.
+
+    The first must have done half of its change by the level after which the last does half of its
+    own.
+    """
     changing = {level: c for level, c in curves.items() if confirms(c, Kind(shape))}
     early, late = (
         [Threshold(partner, x, found) for x, c in changing.items() if (found := half_way(c, part))]

@@ -1,7 +1,7 @@
 """The claims that a sentence about a grid is built from. `slices.py` makes them, and `clauses.py` words them.
 
 They are values with fields, so a test can check each against the formula of a surface. For example,
-"rises with dose only where treated is True" is a `CurveClaim` with the shape `RISES`, one `Condition`
+"rises with dose only where treated is true" is a `CurveClaim` with the shape `RISES`, one `Condition`
 and `is_only_there`.
 """
 
@@ -20,7 +20,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.thresholds import (
 
 
 class Condition(NamedTuple):
-    """Some values of another factor. Those of a number are neighbours."""
+    """Some values of another factor, which limit where a claim holds."""
 
     factor: str
     levels: tuple[Any, ...]
@@ -53,16 +53,18 @@ class CurveClaim:
     is_only_there: bool = False
     """Whether the outcome is flat everywhere else."""
     is_average: bool = False
-    """Whether it is known only of the mean over the other factors."""
+    """Whether the shape is known only of the mean over the other factors."""
     is_overall: bool = False
     """Whether a rise or fall is known only from end to end, and may have a setback on its way."""
     turn: Any = None
-    """The value at which it peaks or dips. For texts, that with the highest mean."""
+    """The value at which the curve peaks or dips. For a factor of texts, the value with the highest
+    mean.
+    """
     landmarks: tuple[Mean, ...] = ()
     """The means to quote: the ends and any turn, or else the lowest and the highest."""
     stretches: tuple[Stretch, ...] = ()
     thresholds: tuple[Threshold, ...] = ()
-    """The earliest and the latest, if the change happens at other values in other slices."""
+    """The earliest and the latest threshold, if the change happens at other values in other slices."""
     strongest: Strongest | None = None
     has_waves: bool = False
 
@@ -114,9 +116,9 @@ class Description(NamedTuple):
     """All claims about one outcome."""
 
     claims: dict[str, list[FactorClaim]]
-    """By factor, the strongest first."""
+    """The claims about each factor, with the strongest factor first."""
     extreme: Extreme | None
-    """It is named in place of an optimum that does not hold everywhere."""
+    """The highest or lowest point. It is named in place of an optimum that does not hold everywhere."""
 
     def explains(self, pair: FactorEffect) -> bool:
         """Return whether a claim says how two factors interact."""

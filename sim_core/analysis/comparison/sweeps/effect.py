@@ -1,4 +1,8 @@
-"""The results of analysing a sweep."""
+"""The results of analysing a sweep, and which of them the first table and figure show.
+
+A `Sweep` has a `Response` for each outcome, and a response has a `FactorEffect` for each factor and
+for pairs of factors. The effects of single factors come first, in the order of `Layout.factors`.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +53,7 @@ class FactorEffect:
     factors: tuple[str, ...]
     shape: Shape
     share: float
-    """Of the variance of the runs."""
+    """The share of the runs' variance that the effect explains."""
     p: float | None
     """None if nothing was tested, for lack of replicates or of randomness."""
     p_holm: float | None = None
@@ -62,9 +66,9 @@ class FactorEffect:
     is_plain: bool = False
     """Whether it is far above the scatter of the runs, whose seeds are too few to prove much."""
     unconfirmed: Shape | None = None
-    """The shape of such an effect, if its test has failed."""
+    """The shape that the effect seems to have, if its test has failed but it is still reported."""
     means: tuple[Mean, ...] = ()
-    """Of one factor, at all its values."""
+    """For the effect of one factor: the mean at each of its values."""
     jump: tuple[Any, Any] | None = None
     """The values between which most of the change lies."""
     cautions: Cautions = ()
@@ -107,18 +111,18 @@ class Response:
     column: Column = field(repr=False)
     effects: tuple[FactorEffect, ...] = ()
     constant: float | None = None
-    """Its value, if all runs have the same."""
+    """The metric's value, if all runs have the same."""
     groups: TwoGroups | None = None
     fit: float | None = None
     """For scattered points: the cross-validated R² of the regression on their means."""
     surface: Surface | None = field(default=None, repr=False)
     """For a grid: its means, from which claims are made when a sentence needs them."""
     limit: int | None = None
-    """Of the length of runs: the number of steps, if any run has reached it."""
+    """For the length of runs: the limit of steps, if any run has reached it."""
 
     @property
     def metric(self) -> str:
-        """Its name."""
+        """The name of the metric."""
         return self.column.metric
 
     @property
@@ -128,7 +132,7 @@ class Response:
 
     @property
     def family(self) -> tuple[str, str, str] | None:
-        """What it shares with the other entries of its dictionary: name, kind of outcome and unit."""
+        """What the metric shares with the other entries of its dictionary: name, kind of outcome and unit."""
         outcome = self.column.outcome
         if outcome is None or not outcome.dictionary or outcome.metric.endswith(SUMMARIES):
             return None
@@ -191,15 +195,17 @@ class Sweep:
 
     layout: Layout
     responses: tuple[Response, ...]
-    """One for each outcome, in the model's order. Minor ones and constants come last."""
+    """A response for each outcome, in the model's order. Minor outcomes and constants come last."""
     not_analysed: tuple[str, ...] = ()
     """Further metrics of scattered points, each of which would need its own regression."""
     further: tuple[Response, ...] = ()
-    """Metrics that other outcomes stand for, such as the last value of an oscillation. Only data has them."""
+    """Metrics that other outcomes stand for, such as the last value of an oscillation. They are in
+    tables and files, but not in the answer.
+    """
 
     @property
     def effects(self) -> list[FactorEffect]:
-        """Those of all metrics."""
+        """The effects on all metrics."""
         return [effect for each in (*self.responses, *self.further) for effect in each.effects]
 
     @property

@@ -1,5 +1,19 @@
 """Means together with their noise, and the tests of contrasts between them.
 
+Points that share seeds have correlated means, so a standard error for each point is not enough. A
+covariance matrix would do, but has a million entries for a thousand points. `Estimates` instead
+keeps a row of noise for each independent *source*: each seed if seeds are shared, and otherwise each
+point. `combined` applies the same weights to the means and to the noise. Any difference, slope or
+average of means thereby gets its correct standard error, and the other modules need no formula.
+
+For example, a seed adds the same amount to two points. Its row has that amount twice, and the
+weights 1 and -1 cancel it:
+
+>>> means = Estimates(np.array([10.0, 12.0]), np.array([[3.0, 3.0], [-3.0, -3.0]]), 1.0)
+>>> difference = means.combined(np.array([[-1.0], [1.0]]))
+>>> difference.values.tolist(), difference.is_exact
+([2.0], True)
+
 No test assumes equal variances or correlations. For independent runs, the degrees of freedom are
 those of Brunner, Dette and Munk (1997). For shared seeds, they lie between those of Huynh and Feldt
 (1976), which give twice the stated error rate with five replicates, and the cautious ones of
@@ -32,7 +46,7 @@ class Estimates:
     noise: Any
     """`[sources, values]`, dense or sparse. Its product with itself is the covariance of the values."""
     freedom: float | Values
-    """One number if the sources are shared seeds. If they are independent points, that of each."""
+    """The degrees of freedom: one number if the sources are shared seeds, or else one for each point."""
 
     def combined(self, weights: Any) -> Estimates:
         """Return sums of the values, given a column of weights for each."""

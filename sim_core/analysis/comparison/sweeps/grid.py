@@ -1,4 +1,22 @@
-"""The effects of the factors of a grid on one metric, before the correction for multiple tests."""
+"""Test whether each factor of a grid, and each pair of factors, has an effect on one metric.
+
+A `Term` (`contrasts.py`) gives weighted sums of the cells' means, which are all 0 if there is no
+effect. `_Tests` asks whether those sums exceed their noise. What counts as noise depends on the
+runs:
+
+- With replicates, it is their scatter (`estimates.py`).
+- If all replicates give the same sums, the effect is a fact and has no p-value. But small counts,
+  or only two replicates, agree by chance. The rounding of the values is then the noise.
+- With one run of each point, the roughness of the grid stands in (`_roughness`). An effect that
+  stands out from it is described, but gets no p-value.
+
+Each effect ends in one of three states. It is shown, and has a shape. Or it is known to be smaller
+than the smallest effect (`Shape.NONE`). Or neither is known (`Shape.UNCLEAR`). For example, the
+means 100.0, 100.1 and 100.0 have no relevant effect if each is known to ± 0.2, and no clear effect
+if each is known to ± 20.
+
+The p-values are not adjusted yet. `analysis.py` does that, and can still withdraw a shape.
+"""
 
 from __future__ import annotations
 
@@ -35,14 +53,14 @@ from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 FOR_NEIGHBOURS = 0.1
 """The part of an effect's error rate that goes to tests of neighbouring values."""
 STANDS_OUT = 0.002
-"""Without replicates, an effect is described if the roughness of the grid gives one this rarely."""
+"""Without replicates, an effect is described if the roughness of the grid would give it this rarely."""
 MOST = 0.3
-"""So is one that has this share of the variance, beside other factors."""
+"""Without replicates, one of several factors is also described if it has this share of the variance."""
 FEWEST_DIFFERENCES, SHORT = 3, 12
 
 
 class Grid:
-    """Analyses the metrics of a grid. Those that lack the same cells share their contrasts."""
+    """Analyses the metrics of a grid. Metrics that lack the same cells share their contrasts."""
 
     def __init__(self, layout: Layout) -> None:
         self._layout = layout
@@ -53,6 +71,8 @@ class Grid:
         layout = self._layout
         sizes = np.array([len(column.finite.get(label, ())) for label in layout.labels])
         has_replicates = 2 * (sizes > 1).sum() > (sizes > 0).sum()
+        # If most cells have replicates, cells with a single run are left out, since their noise is
+        # unknown. Otherwise, every cell with a value counts.
         cells = np.flatnonzero(sizes > has_replicates)
         if cells.tobytes() not in self._terms:
             ordered, axes = [f.is_number for f in layout.factors], range(len(layout.factors))
@@ -143,6 +163,12 @@ class _Tests:
         return replace(effect, shape=shape, share=share, p=p, is_small=is_small, is_plain=is_plain)
 
     def _is_plain(self, term: Term, share: float) -> bool:
+        """Return whether an effect stands far above the scatter of only two or three replicates.
+
+        So few seeds leave the real test hardly any degrees of freedom, and it can miss an obvious
+        effect. This check treats all runs as independent. That is too lenient for a finding, so
+        such an effect is only reported as `unconfirmed` if its real test fails.
+        """
         from scipy.special import fdtrc
 
         if len(term.axes) > 1 or not 1 < self._sizes.min() <= self._sizes.max() <= FEW_SEEDS:
@@ -182,7 +208,7 @@ class _Tests:
         return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())
 
     def _is_small(self, term: Term, sums: Estimates, isolated: Values) -> bool:
-        """Return whether its means, and those within each group of cells, are too close to matter."""
+        """Return whether an effect is too small to matter, both on average and in each group of cells."""
         beyond_noise = np.abs(isolated) - 3 * np.sqrt(self._means.variances)
         if 2 * beyond_noise.max() >= self._smallest:
             return False

@@ -1,4 +1,17 @@
-"""Where the points of an experiment lie: on a grid, or scattered over their factors."""
+"""Find the factors of a sweep, and decide whether its points lie on a grid or are scattered.
+
+The layout is worked out from the points' settings, because a sweep can come from overrides, a
+design, named points or another program's table. Not every setting that varies is a factor:
+
+- A setting that is derived from swept ones is none. The labels tell which settings were swept.
+  Where they do not, a setting that another one determines is dropped (`factors_of`).
+- Of numbers that vary in step, only the first is a factor. The others are its *companions*. No test
+  can tell their effects apart, so each finding gets a caution that names them.
+
+For example, `a=1,2,3 b=10,20` fills all six combinations, and is a grid. It stays one if a point is
+missing. Fifty sampled points with their own values of `a` and `b` fill 50 of 2,500 combinations, and
+are scattered. Ten such points are too few for a regression, and have no layout.
+"""
 
 from __future__ import annotations
 
@@ -32,13 +45,13 @@ class Layout:
     """The cells of a sweep. Each has a point, and a value of every factor."""
 
     labels: tuple[str, ...]
-    """The point of each cell. One that lacks a factor stands in a cell for each of its values."""
+    """The point of each cell. A point that lacks a factor has a cell for each of that factor's values."""
     factors: tuple[Factor, ...]
     is_grid: bool
     has_own_names: bool
     """Whether the labels are names that the user has given."""
     companions: tuple[str, ...] = ()
-    """Numbers that vary in step with a factor, so that their effects cannot be told from its."""
+    """Numbers that vary in step with a factor, so that their effects cannot be told from the factor's."""
 
     @cached_property
     def codes(self) -> Codes:

@@ -1,8 +1,22 @@
-"""The effects of factors on one metric where each point has values of its own, as in a sample.
+"""Test the effects of factors on one metric where each point has values of its own, as in a sample.
 
-A lasso on polynomials of the factors and of their pairs predicts each point from the others. What it
-leaves without the terms of one effect is that effect, plus noise. That rest is tested, so a poor
-fit only costs power.
+In a grid, points that differ in one factor alone show its effect. Scattered points differ in all
+factors at once, so the effect of one drowns in those of the others. A regression removes the others:
+
+1. A lasso on polynomials of the factors and of their pairs predicts each point. It is fitted
+   without that point, in five folds, so that it cannot fit the point's own noise (`_regression`).
+2. For each effect, the predicted parts of all other effects are subtracted from the means. The
+   *rest* is that effect, plus noise.
+3. For a factor, the rest is averaged in a few bins of its values, and the bins are tested and given
+   a shape like a curve of a grid. For a pair, the test asks whether the rest follows the prediction.
+4. If points share seeds, the effect must also hold from seed to seed (`_p_over_seeds`).
+
+The rest is tested, and not the lasso's coefficients, so a poor fit only costs power. For example,
+with y = 10 a + b, a plot of y over b shows mostly the scatter that a causes. Once the predicted 10 a
+is subtracted, the rise with b is plain.
+
+Scattered points have no slices. A sentence therefore describes only the mean curve. If the factor
+interacts, it says "on average", and names no optimum (`clauses.clause_of_effect`).
 """
 
 from __future__ import annotations
@@ -76,7 +90,10 @@ def scattered_effects(layout: Layout, column: Column) -> tuple[list[FactorEffect
 
 
 def _regression(factors: Sequence[Factor], codes: Codes, means: Values) -> Parts:
-    """Return what each effect adds to each point, by a model that has not seen it. Their order is random."""
+    """Return what each effect adds to each point, by a regression that has not seen that point.
+
+    The points must be in a random order, because the folds take every fifth point.
+    """
     from sklearn.exceptions import ConvergenceWarning
     from sklearn.linear_model import LassoLarsCV
 

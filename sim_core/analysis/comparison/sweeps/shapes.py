@@ -1,4 +1,23 @@
-"""The shape of means over the ordered values of a factor."""
+"""Name the shape of a curve whose means are known to differ: it rises, falls, peaks or dips.
+
+Noisy means nearly always have a highest one somewhere inside, and calling that a peak would send
+the user to an optimum that does not exist. So `shape_of` looks at *moves*, which are the differences
+between any two levels. A move counts if it is significant among all moves, and is not tiny beside
+the range of the curve.
+
+- If a move up is followed by a move down, the curve peaks. In the other order, it dips.
+- If no move goes down, and the means lie close to a rising curve, it rises. Likewise, it falls.
+- In any other case, such as a wave, the means only differ.
+
+For example, the means 0, 5, 10 and 9 peak if they are precise. With a standard error of 1, the last
+move may be noise, and they rise:
+
+>>> def shape(error):
+...     means = Estimates(np.array([0.0, 5.0, 10.0, 9.0]), error * np.eye(4), np.full(4, 9.0))
+...     return str(shape_of(means, alpha=0.05))
+>>> shape(0.01), shape(1.0)
+('peaks', 'rises')
+"""
 
 from __future__ import annotations
 
@@ -16,7 +35,7 @@ MAX_COMPARED = 32
 LEAST_TURN = 0.05
 """A move counts from this share of the range on."""
 LEAST_RATIO = 1.2
-"""Among powers of ten, it also counts from this ratio on."""
+"""If the means span powers of ten, a move also counts from this ratio on."""
 SECOND_TURN = 0.12
 """A curve is more than a peak if it also sinks this share of its range below both its ends."""
 MONOTONE = 0.7
@@ -24,7 +43,7 @@ MONOTONE = 0.7
 STEEP = 1.5
 """A jump changes this many times as much as a straight line would."""
 CLEAR = 3.5
-"""It exceeds that line by so many standard errors of a typical step."""
+"""A jump also exceeds that line by this many standard errors of a typical step."""
 
 
 class Shape(StrEnum):

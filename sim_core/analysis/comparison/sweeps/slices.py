@@ -6,13 +6,22 @@ best for almost no demand. So we look at the curve in each *slice*: at each valu
 the factors that this one interacts with. Slices with the same shape are joined into one claim.
 
     slices of dose                                   claims
-    treated=False: flat; True: rises                 rises only where treated is True
+    treated=false: flat; true: rises                 rises only where treated is true
     age=20: rises; 40: rises; 60: peaks at 3         rises where age is 20 to 40; peaks at 3 where it is 60
     peaks at 1, 2, 3 for demand=1, 2, 3              peaks at a higher value as demand rises
 
 Each claim is then checked in all slices of its region, also those of factors that merely may
-interact. If one cannot confirm it, the claim says "on average". If the noise could hide a fall
+interact. If a slice cannot confirm it, the claim says "on average". If the noise could hide a fall
 within a rise, it says "overall". An optimum is never claimed on average.
+
+`_Describer.claims` takes these steps for one factor:
+
+1. `_kinds` gives each slice a `Kind`: its shape, and the level of its peak or dip.
+2. `_by_slices` tries the simplest account first: one claim for the whole grid, then a turn that
+   moves with a partner, and then one claim for each kind. The region of such a claim is a *box*,
+   which is a set of levels of each partner. It grows from the strongest slice of that kind (`_box`).
+3. `_claim` checks the claim in the slices of its region, and weakens it where they do not bear it
+   out. It then adds where the change happens (`thresholds.py`).
 """
 
 from __future__ import annotations
@@ -73,7 +82,7 @@ DOUBT = 0.4
 """A rise is "overall" unless an interval with this error rate rules out a setback."""
 MAX_SLICES, MAX_CLAIMS = 150, 3
 Place = tuple[int, ...]
-"""The codes of the partners in a slice."""
+"""The level codes of the partners in a slice."""
 
 
 def description_of(sweep: Sweep, response: Response) -> Description:
@@ -113,7 +122,7 @@ def claims_on(response: Response, axis: int) -> list[FactorClaim]:
 
 
 def _extreme_of(surface: Surface, shape: Shape) -> Extreme | None:
-    """Return the highest or lowest point, unless one that is not its neighbour may be as extreme."""
+    """Return the highest or lowest point, unless a point beyond its neighbours may be as extreme."""
     means, factors = surface.means, surface.layout.factors
     cell = int(means.values.argmax() if shape == Shape.PEAKS else means.values.argmin())
     is_far = (np.abs(surface.codes - surface.codes[cell]) > 1).any(axis=1)
@@ -252,7 +261,7 @@ class _Describer:
     def _box(
         self, partners: Sequence[int], kinds: dict[Place, Kind], seed: Place
     ) -> list[list[int]]:
-        """Return the codes of each partner in a block of slices that all have the kind of one."""
+        """Return each partner's level codes in a block of slices that all have the kind of `seed`."""
         box = [[code] for code in seed]
         for k in reversed(range(len(partners))):  # the weakest partner may drop out of the words
             for code in sorted({place[k] for place in kinds}, key=lambda c: abs(c - seed[k])):

@@ -1,4 +1,10 @@
-"""The means of one outcome over a grid, and the curves that run through them."""
+"""The means of one outcome over a grid, and the curves that run through them.
+
+Means such as 1, 10 and 10,000 are *judged* by their logarithms, because the largest would otherwise
+hide all that happens among the small ones. So a `Surface` and each of its curves have two sets of
+values: `judged` for tests and shapes, and `means` for the numbers that a sentence quotes. Usually
+the two are the same.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +29,7 @@ POWERS_OF_TEN = 100.0, 1e12
 Beyond the second, the small ones are a solver's way of writing 0.
 """
 APART = 10.0
-"""And all runs of one point must be this many times all runs of another."""
+"""To be judged by ratios, all runs of some point must also be this many times all runs of another."""
 Cells = NDArray[np.bool_]
 
 
@@ -94,7 +100,7 @@ class Curve:
 
     @property
     def factor(self) -> Factor:
-        """The factor that it runs along."""
+        """The factor that the curve runs along."""
         return self.surface.layout.factors[self.axis]
 
     @cached_property
@@ -104,11 +110,11 @@ class Curve:
 
     @property
     def positions(self) -> Values:
-        """Those values as finite numbers."""
+        """The values of the factor as finite numbers."""
         return np.array(self.factor.positions)[self.term.levels[0]]
 
     def shape(self, alpha: float) -> Shape:
-        """Return its shape, given that its means differ."""
+        """Return the curve's shape, given that its means differ."""
         if not self.factor.is_number:
             return Shape.DIFFERS
         return shape_of(self.judged, alpha, are_logarithms=self.surface.is_by_ratios)

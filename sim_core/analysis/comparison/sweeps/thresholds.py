@@ -1,7 +1,16 @@
 """Say where a rise or a fall happens. People sweep to find such thresholds.
 
-All statements are about shares of the whole change from the first value of a factor to the last.
-A statement is made only if it holds with a margin for the noise.
+A `Stretch` claims that the part of a curve between two levels has a certain share of the whole
+change, from the first level to the last. No sigmoid or other form is fitted, so the claim names only
+levels that were run, and the user can check it in the table of means.
+
+`stretches_of` lists candidates of three sorts, the most telling first: a flat start, a steep part
+and a flat end. Of each sort it keeps the first one that `holds`. That function writes the claim as a
+weighted sum of the means, such as "the change in this stretch, minus half of the whole change". The
+claim holds if that sum is positive by more than a margin for its noise.
+
+For example, the levels 1 to 6 have the precise means 0, 0, 0, 10, 10 and 10. The curve is flat up to
+3, changes mostly between 3 and 4, and is flat from 4 on. A straight line gets no stretch.
 """
 
 from __future__ import annotations
@@ -17,11 +26,13 @@ from quorumlab.sim_core.analysis.comparison.sweeps.surface import Curve
 FLAT = 0.08
 """A stretch is flat if it has at most this share of the change."""
 GENTLE = 0.25
-"""It must also have at most this share of the mean slope, since any short stretch changes little."""
+"""A flat stretch must also have at most this share of the mean slope, since any short stretch
+changes little.
+"""
 NOTHING_LEFT = 0.01
 """Above this share, a stretch that halves or doubles is not flat, however low it lies."""
 HALF = 0.47
-"""It is a little less, so that a change of exactly one half is named."""
+"""The share that counts as half. It is a little less, so that a change of exactly one half is named."""
 JUMP, FEWEST_FOR_A_JUMP = 0.7, 6
 """Beside a turn: the least share of the range, and the fewest values of the factor."""
 DOUBT, STRICT = 0.15, 0.03

@@ -1,4 +1,13 @@
-"""Notice when runs of the same settings fall into two groups, such as dying out and surviving."""
+"""Notice when runs of the same settings fall into two groups, such as dying out and surviving.
+
+If six outbreaks end near 0 and four near 900, their mean of 360 describes no run. But a few values
+always have a widest gap, and a long tail has wide ones. So `two_groups` takes three steps:
+
+1. At each point whose runs spread widely, `_gap` takes the widest gap. It counts only if it explains
+   most of the point's variance, and if enough runs of the whole sweep lie on each side.
+2. The gaps of all points together must be unlikely among evenly spread values.
+3. The *cut* is a round number inside the most gaps, so that one cut serves all points.
+"""
 
 from __future__ import annotations
 
