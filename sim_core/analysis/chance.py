@@ -1,4 +1,9 @@
-"""Whether the results of runs depend on chance. That decides what a constant value means."""
+"""Find out whether the results of runs depend on chance. That decides what a constant value means.
+
+Identical replicates do not prove that a model is exact, since it may have ignored its seed. So the
+model must be declared to use no randomness, and its runs must not contradict that.
+`comparison/column.py` explains what follows for verdicts.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +25,7 @@ def replicates_differ(records: Sequence[RunRecord]) -> bool:
             return True
         if any(v != other.metrics.get(m) for m, v in record.metrics.items() if m not in RESOURCES):
             return True
+        # Two runs can end alike and still differ in the peak or the mean of a series.
         both = record.courses.keys() & other.courses.keys()
         if any(record.courses[name][:2] != other.courses[name][:2] for name in both):
             return True
@@ -27,7 +33,7 @@ def replicates_differ(records: Sequence[RunRecord]) -> bool:
 
 
 def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
-    """Return whether the user or a plug-in model declares it, and replicates bear it out."""
+    """Return whether the model is declared to use no randomness, and its replicates bear that out."""
     if records and all(record.is_deterministic for record in records):
         return not replicates_differ(records)
     n_finished = sum(record.state == State.FINISHED for record in records)

@@ -24,7 +24,9 @@ FEWEST_VALUES = 8
 FEWEST_SWINGS = 3
 """A series fluctuates if its second half crosses its own mean this often."""
 AT_REST = 0.005
-"""It has settled all the same if that half moves by less than this share of the whole range."""
+"""A series has settled all the same if its second half moves by less than this share of the whole
+range.
+"""
 SMOOTH = 0.5
 """The least correlation of neighbouring values in a pulse. A spike in noise has less."""
 

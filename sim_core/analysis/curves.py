@@ -1,4 +1,12 @@
-"""The values behind a curve over steps, in which runs that stopped early keep their final state."""
+"""The mean curves of points over the steps, in which runs that stopped early keep their final state.
+
+A mean over only the runs that are still going would mislead. If the small outbreaks end first, the
+mean of `recovered` would jump up with each end. So a run's final value stands in for its later steps.
+
+The steps of all runs may not fit into memory. `sum_groups` therefore reads a few runs at a time, and
+keeps only sums for each step (`running_sums.py`). If a curve turns out too long for a chart,
+`short_curves` reads its runs again, and averages each over spans of steps (`spans.py`).
+"""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 """Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
 VALUES_AT_ONCE = 250_000
 VALUES_PER_STEP = 10
-"""Assumed at least, since one row of the ledger may hold many."""
+"""A step is assumed to have at least this many values, since one row of the ledger may hold many."""
 RUNS_AT_ONCE = 5_000
 ABSENT = float("nan")
 """Stands in a table for a setting or a metric that a run does not have."""

@@ -1,7 +1,12 @@
 """Count each measurement of time or memory once, however many runs share it.
 
-Replicates that advance together get equal shares of one time, and runs of one process have the same
-peak until one exceeds it. Clocks are so fine that equal stored values show this, also in old ledgers.
+Replicates that advance together in a batch get equal shares of one time. Runs in one process have
+the same peak of memory, until one of them exceeds it. Ten such runs look like ten measurements
+without any noise, so the slightest difference between two points would be significant.
+
+The ledger does not say which runs share a measurement. But clocks are so fine that equal stored
+values show it, also in old ledgers. For example, the times 1.3, 1.3, 1.3, 1.7 and 1.7 are two
+measurements, and `per_measurement` returns two runs for the tests in place of five.
 """
 
 from __future__ import annotations

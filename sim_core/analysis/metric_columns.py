@@ -19,7 +19,9 @@ from typing import Any
 RunMetrics = Mapping[str, float | None]
 """The metrics of a run by name. None stands for an undefined value."""
 ROWS = 256
-"""Of one table. Python keeps the integers up to this ready, so the number of a row takes no memory."""
+"""The rows of one table. Python keeps the integers up to this ready, so the number of a row takes
+no memory.
+"""
 
 
 class _Row(RunMetrics):
@@ -35,7 +37,7 @@ class _Row(RunMetrics):
         return value if value == value else None
 
     def get(self, name: str, default: Any = None) -> Any:
-        """As that of `Mapping`, but twice as fast. Analyses call it for every run."""
+        """Do what `Mapping.get` does, twice as fast. Analyses call it for every run."""
         column = self._columns.get(name)
         if column is None:
             return default

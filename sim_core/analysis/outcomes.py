@@ -3,6 +3,7 @@
 A metric's name stands for its last value. For many metrics that is the wrong number, so each gets
 *outcomes* that suit what it does in the runs (see `courses.py`):
 
+    what the metric does                            its outcomes
     it settles, accumulates or is reported once     its last value
     it ends at the same value in all runs           its mean over the whole run
     it keeps fluctuating                            mean and standard deviation of the second half
@@ -14,17 +15,28 @@ A metric's name stands for its last value. For many metrics that is the wrong nu
     runs end early                                  their length, and the share of such runs
     it repeats a setting, or alone never changes    its value, as a minor outcome
 
-The choice never compares points, so it knows nothing of the factors' effects. If it preferred
-what depends most clearly on the factors, repeated settings would always win, and the tests that
-follow would no longer be honest.
+A metric that the user has named or described stays its last value, because nightly studies and
+stopping rules rely on that meaning. The other metrics are *open*. A *minor* outcome is probably an
+input or a by-product. It is still tested, but cannot weaken the tests of the main outcomes.
 
-`with_outcomes` takes three steps. It proposes expressions from the courses of a sample of the runs
-(see `series_outcomes.py`). It has them evaluated for all runs, by the same code that serves
-`--metric`. Then it looks at the values for gaps and copies. The result is a copy of the runs for the
-answer alone, so that files such as runs.parquet keep their columns.
+The choice never compares points, so it knows nothing of the factors' effects. If it preferred what
+depends most clearly on the factors, a metric that merely repeats a setting would always win. And the
+tests that follow would no longer keep their error rate, since their subject was picked by its result.
 
-Outcomes keep the model's order: the first of each metric, then the further ones. Those in which the
-seed plays no part follow, because they are usually derived from settings. Minor ones come last.
+`with_outcomes` takes three steps:
+
+1. `series_outcomes.py` proposes expressions, from the courses of a sample of the runs.
+2. The caller's `evaluate` computes them for all runs, by the same code that serves `--metric`. For
+   runs in the ledger, that caller is `stored_outcomes.py`.
+3. `_Chooser.ordered` looks at the values. It drops useless proposals, adds the shares of missing
+   values and of early ends, and marks outcomes that repeat a setting or another outcome as minor.
+
+The result is a copy of the runs for the answer alone, so that files such as runs.parquet keep their
+columns. Nothing is stored in the ledger.
+
+Outcomes keep the model's order: the first of each metric, then the further ones. Outcomes in which
+the seed plays no part follow, because they are usually derived from settings. Minor ones come last.
+The order matters, since late outcomes get less of the error rate (`holm_with_priority`).
 
 For example, a model reports `ill` and `recovered` in an outbreak. Its outcomes are `max(ill)`,
 `recovered` and `argmax(ill)`.
@@ -59,7 +71,7 @@ from quorumlab.sim_core.runs.run_row import State
 Evaluate = Callable[[Sequence[str]], Sequence[Mapping[str, float | None]]]
 """Returns the values of some expressions for each run. It leaves out those that it cannot evaluate."""
 NOTABLE = 0.05
-"""From this share on, runs without a value get an outcome. Fewer get a caution."""
+"""From this share on, runs without a value get an outcome. A smaller share only gets a caution."""
 MANY_ENTRIES = 12
 """A dictionary with more entries holds data, such as a value for each agent, and not results."""
 BEFORE_LENGTH = 4
@@ -70,10 +82,10 @@ EXTREMES = (".min", ".max")
 def with_outcomes(
     runs: Sequence[RunRecord], evaluate: Evaluate, open_metrics: Collection[str] = (LENGTH,)
 ) -> list[RunRecord]:
-    """Return the runs with their outcomes: the values among their `metrics`, the list in their `meanings`.
+    """Return the runs with the outcomes' values in their `metrics`, and their list in `meanings`.
 
     To compare two experiments, pass the runs of both, so that they get the same outcomes.
-    `open_metrics` are those of `Meanings.named` that quorumlab has added, and not the user.
+    `open_metrics` are the metrics in `Meanings.named` that quorumlab has added, and not the user.
     """
     meanings, known = meanings_of(runs), metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
@@ -112,7 +124,7 @@ def _have_unequal_ends(runs: Sequence[RunRecord], metric: str) -> bool:
 
 
 def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Outcome]:
-    """Yield the first outcome of each metric that stands for its last value only at the user's word."""
+    """Yield a better outcome for each metric that is its last value only because the user named it."""
     meanings, described = meanings_of(runs), {metric for run in runs for metric in run.courses}
     chooser = _Chooser([run for run in runs if run.state == State.FINISHED], meanings)
     for metric in metrics:
@@ -176,7 +188,7 @@ class _Chooser:
         self._n_entries = Counter(filter(None, map(dictionary_of, metrics)))
 
     def is_open(self, metric: str) -> bool:
-        """Return whether we choose for a metric. One that the user names or describes keeps its meaning."""
+        """Return whether to choose outcomes for a metric. A named or described one keeps its meaning."""
         meanings = self._meanings
         if metric in meanings.declared or metric.removeprefix(PREFIX) in meanings.declared:
             return False

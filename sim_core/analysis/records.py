@@ -1,8 +1,9 @@
 """A run of an experiment as tables, charts and comparisons read it.
 
-An experiment may have a million, so a record is small: it has slots, its metrics lie in columns (see
-`metric_columns.py`), and its settings and details are shared with other runs. Never change those.
-Make a copy only of a record that differs, and use `with_metrics` to give runs further metrics.
+An experiment may have a million, so a record is small: it has slots, its metrics lie in columns
+(see `metric_columns.py`), and its settings and details are shared with other runs. Never change the
+shared parts. Make a copy only of a record that differs, and use `with_metrics` to give runs further
+metrics.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ class Caveats(NamedTuple):
     of_settings: tuple[tuple[str, Doubt | str], ...] = ()
     """The key of each setting that may have no effect, with the reason."""
     of_analysis: tuple[Doubt, ...] = ()
-    """They speak of all runs already."""
+    """Warnings that the analysis has added. Their sentences already cover all runs."""
 
 
 NO_CAVEATS = Caveats()

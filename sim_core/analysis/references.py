@@ -9,6 +9,18 @@ with too few replicates to know moves nothing.
 "Clearly" asks for more than significance, because a reference that follows every lucky night
 becomes too good, and ordinary nights then look worse. `tests/support/statistics/nights.py`
 measures the rates. A metric without a direction is never worse, so its reference always moves.
+
+A *night* is one run of a scheduled study. After each, `tasks/history/nights.py` does this:
+
+1. It has each result compared with its reference (`regression.py`). The night fails if one is worse.
+2. `held_after` lists the results whose reference stays an earlier night, and that list is stored
+   with the night. For all other results, a night that has passed is the new reference.
+3. `undecided` lists the results for which a loss is neither shown nor ruled out, so that "not shown
+   to be worse" is never reported as "no worse". `replicates_to_know` says what would decide them.
+
+For example, a cost is precisely 100, 102, 104 and 106 on four nights, and the smallest effect is 5 %.
+Compared with the night before, every night would pass. Here, the second and third night pass, but
+the result stays `Held` at the first. So the fourth night is 6 % worse than its reference, and fails.
 """
 
 from __future__ import annotations
@@ -40,10 +52,10 @@ class Held(BaseModel, frozen=True):
 def held_after(
     found: Regression, last_night: str, held: Sequence[Held], alpha: float
 ) -> Iterator[Held]:
-    """Yield the results that a night which has passed is not the reference of.
+    """Yield the results that keep an earlier reference, although tonight has passed.
 
-    `held` are those of `last_night`. One that was not compared tonight keeps its reference, as long
-    as its point and its unit stay.
+    `held` are the results that were held after `last_night`. A result that was not compared tonight
+    keeps its reference, as long as its point and its unit stay.
     """
     labels = {was: now for now, was in found.partners.items()}
     references = {

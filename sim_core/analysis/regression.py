@@ -1,4 +1,21 @@
-"""Compare each point of an experiment with the same point of an earlier one."""
+"""Compare each point of an experiment with the same point of an earlier one.
+
+This answers what an edit has changed, and whether a night of a scheduled study is worse.
+`compare_versions` takes these steps:
+
+1. `same_points` matches the points by their labels, or else by their swept values.
+2. The old runs of a point get a label such as "rate-2 before", and become that point's baseline.
+   `compare_pairs` then gives ordinary verdicts, as one family over all points and metrics. A single
+   result can have an `Older` baseline (see `references.py`).
+3. With more than four points, the mean over all points is compared too (`_overall`). A small loss
+   at every point may be significant at none of them.
+4. `_moved` notes which results differ at all, seed by seed. That needs no test, so it also works
+   with a single replicate.
+
+For example, an edit raises `wait` from 10 to 10.2 in every run. The result has moved, and its
+verdict is `worse` if lower is better. But `is_worse`, which fails a night, is false, because 2 % is
+less than the smallest effect.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +44,7 @@ NUMBERED = re.compile(r"p\d+(_.*)?")
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
 OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
-"""It is a finding at this share of the level, so that it adds few false ones."""
+"""The mean of all points is tested at this share of alpha, so that it adds few false findings."""
 
 
 class Older(NamedTuple):
@@ -68,17 +85,21 @@ class Regression:
     partners: Mapping[str, str] = field(default_factory=dict)
     """The old label of each point that both have."""
     moved: frozenset[tuple[str, str]] = frozenset()
-    """The points and metrics, compared or not, of which a run has another value or seed."""
+    """The points and metrics, compared or not, in which some run has another value or seed than
+    before.
+    """
     other_units: Mapping[str, str] = field(default_factory=dict)
-    """The metrics whose declared unit has changed, in words. Their numbers may or may not have."""
+    """The metrics whose declared unit has changed, in words. Their numbers may or may not have
+    changed with it.
+    """
     outcomes: tuple[Outcome, ...] = ()
-    """Those that were chosen for both experiments, if any."""
+    """The outcomes that were chosen for both experiments, if any."""
     others: frozenset[str] = frozenset()
     """The metrics that outcomes stand for, such as the last value of a cycle, and unused candidates."""
     repeated: frozenset[tuple[str, str]] = frozenset()
     """The compared points and metrics whose runs repeat the earlier ones, in all metrics."""
     fewer: frozenset[tuple[str, str]] = frozenset()
-    """Those that have fewer runs than they had."""
+    """The compared points and metrics that have fewer runs than they had."""
 
     @property
     def of_outcomes(self) -> Regression:
@@ -215,6 +236,7 @@ def same_points(
         settings = flatten(run.config) | run.point
         return json.dumps([settings.get(key) for key in swept], sort_keys=True)
 
+    # A numbered label of a design, such as p3, need not have the same values in both experiments.
     named = {
         label for label in old.keys() & new.keys() if not (is_design and NUMBERED.fullmatch(label))
     }
@@ -275,7 +297,10 @@ def _overall(pairs: Mapping[str, _Point], question: Question) -> tuple[Compariso
 
 
 def _averaged(points: Sequence[Sequence[RunRecord]], metrics: Sequence[str]) -> list[RunRecord]:
-    """Return a run for each replicate, with the means of all points. These share random numbers."""
+    """Return a run for each replicate, with the means over all points.
+
+    The points share their random numbers, so only the replicates are independent.
+    """
     averaged = []
     for runs in zip(*points, strict=False):
         means = dict.fromkeys(runs[0].metrics)

@@ -30,7 +30,7 @@ from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1
-"""Among steps, it stands for each run's last collection."""
+"""In a list of steps, this stands for each run's last collection."""
 
 
 class Part(NamedTuple):

@@ -27,7 +27,7 @@ def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> lis
 
 
 def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[Doubt]:
-    """Return a warning for each cause that runs have met, and one if they are copies.
+    """Return a warning for each cause that runs have met, and one if the replicates are copies.
 
     `is_exact` declares a model without randomness, if the settings of the runs do not.
     """

@@ -14,7 +14,7 @@ from quorumlab.sim_core.analysis.spans import Spans
 
 Flags = NDArray[np.bool_]
 CARRIED_AT_ONCE = 200_000
-"""Values of runs that stopped early."""
+"""The number of values that are filled in at once for runs that stopped early."""
 
 
 class Curve(NamedTuple):

@@ -1,6 +1,13 @@
 """Give replicates only to the points that can still be the best (Kim and Nelson 2001).
 
-The rule looks at complete batches only, so interruptions do not change its decisions.
+All points get a first round of replicates. After each round, a point is dropped if another leads it
+by more than an allowance. The allowance grows with the variance of their differences, and shrinks
+with each replicate. The remaining points get another round, until one is left or the maximum is
+reached.
+
+`select_best` keeps no state. It replays all rounds from the stored scores, and looks at complete
+rounds only. An interruption therefore changes no decision, and a ranking can later find out what
+the selection has decided.
 """
 
 from __future__ import annotations
@@ -55,7 +62,7 @@ class Selection:
     remaining: list[int]
     """Points that can still win."""
     waiting: list[int]
-    """Those of them that lack a result of the current round."""
+    """The remaining points that lack a result of the current round."""
 
 
 def select_best(scores: Sequence[Mapping[int, float]], race: Race) -> Selection:

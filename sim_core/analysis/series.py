@@ -42,7 +42,7 @@ FEWEST_RUNS, MOST_RUNS, VALUES_OF_RUNS = 50, 1_000, 50_000
 FEWEST_COURSES, MOST_COURSES, VALUES_OF_COURSES = 24, 120, 100_000
 """Courses are read for a sample of the runs: as many as have so many values, within these bounds."""
 MAX_WITH_COURSES = 60
-"""Metrics. Any further ones stand for their last value."""
+"""This many metrics get courses. Any further ones stand for their last value."""
 
 
 def series_of(

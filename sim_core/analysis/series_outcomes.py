@@ -1,9 +1,16 @@
 """Propose the outcomes of one series from its courses in some runs. `outcomes.py` lists the rules.
 
-The runs vote. If a quarter of them break out, for example, the peak is an outcome for all. So the
-proposal is the same whichever point a run belongs to.
+All points must get the same outcomes, or they could not be compared. So the runs vote with their
+patterns, whichever point they belong to. A pattern needs only a quarter of the runs that change,
+since often only some points break out or cycle.
 
-In a study of interventions, the courses begin with the first intervention, and so does every window.
+For example, `ill` makes one pulse and returns to 0 in 8 of 24 runs, and just dies out in the others.
+The proposal for all runs is `max(ill)`, with `argmax(ill)` as a further outcome. A `stock` that keeps
+fluctuating for 200 steps gets `mean(stock[100:])` and `std(stock[100:])`. The first half is left
+out, because it may still depend on how the run started. `_window` chooses that part.
+
+In a study of interventions, the courses begin with the first intervention, and no window begins
+before it.
 """
 
 from __future__ import annotations
@@ -36,7 +43,7 @@ class Proposal(NamedTuple):
 
     first: list[Outcome]
     further: list[Outcome]
-    """They come after the first outcomes of all other metrics."""
+    """The further outcomes come after the first outcomes of all other metrics."""
 
 
 class Proposer:
@@ -74,6 +81,8 @@ class Proposer:
         fluctuates = votes[Pattern.FLUCTUATES] >= least
         level = list(self._of_fluctuation(metric, changing)) if fluctuates else [last]
         excursion = max(Pattern.PULSE, Pattern.DIP, key=votes.__getitem__)
+        # If every excursion returns to its start, its extreme says it all. Otherwise the level
+        # matters too, and comes first unless at least half of the changing runs make an excursion.
         if votes[excursion] >= max(least, votes[Pattern.FLUCTUATES] / 2):
             extreme, time = (_of_pulse if excursion == Pattern.PULSE else _of_dip)(
                 metric, self.start

@@ -21,7 +21,9 @@ from quorumlab.sim_core.ledger.store import Ledger
 
 MAX_SERIES, MAX_POINTS, MAX_STEPS, FEWEST_STEPS = 3, 8, 1_000, 50
 MAX_VALUES = 5_000_000
-"""Of one series in memory. Beyond that, spans of steps are averaged; all runs are always used."""
+"""The most values of one series in memory. Beyond that, spans of steps are averaged; all runs are
+always used.
+"""
 MAX_SIZE = 1e150
 SAMPLED_RUNS = 200
 """If so many runs, spread over all, have a single value, the metric is taken for no series."""

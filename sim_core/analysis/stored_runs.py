@@ -1,4 +1,10 @@
-"""Read the runs of an experiment from the ledger, with all their metrics."""
+"""Read the runs of an experiment from the ledger, with all their metrics.
+
+The ledger has only what the model has reported, and what each run took in time and memory.
+`run_records` derives the rest whenever it reads, so a user can ask about `max(ill)` without running
+anything again. It converts the metrics to common units, evaluates the named expressions, reads the
+courses of some runs, and adds `cost`. Thresholds on the cost come last, because they need it.
+"""
 
 from __future__ import annotations
 
@@ -199,7 +205,7 @@ class _OfPoint(NamedTuple):
 
     values: dict[str, Any]
     settings: dict[str, Any]
-    """All of the experiment's, as they hold at this point."""
+    """All settings of the experiment, as they hold at this point."""
     without_draw: dict[str, Any]
     """The configuration of its runs."""
 

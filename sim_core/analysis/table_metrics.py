@@ -106,7 +106,7 @@ class TableMetrics:
         """Return the metric of that name, or None if no table has its column.
 
         Raises:
-            UserError: several tables have it, it is no number, or its group is no column.
+            UserError: several tables have the column, it has no numbers, or the group is no column.
         """
         columns = {re.escape(n) for table in self._tables.values() for n in table.schema.names}
         known = rf"(?s)(.+?)\[({'|'.join(sorted(columns, reverse=True))})=(.*)\]"  # may have [ or =
@@ -140,7 +140,7 @@ class TableMetrics:
         """Check that a metric of agents is clear about its steps, and that the runs have kept them.
 
         Raises:
-            UserError: it is not, or they have not.
+            UserError: the metric is ambiguous, or the runs have not kept their agents at every step.
         """
         metric = self.parse(name)
         if metric is None or not _has_history(metric.table):
@@ -242,7 +242,7 @@ class TableMetrics:
         """Return each metric within each group, with its direction. By default, the means of a few columns.
 
         Raises:
-            UserError: a metric is none of a table, or that has no such column.
+            UserError: a metric does not come from a table, or its table has no such column.
         """
         names = []
         for text, better in directed(metrics or self._usual(group)).items():
@@ -311,7 +311,7 @@ class TableMetrics:
 
 
 def _column(table: RunTables, name: str) -> str:
-    """Return the column that a user means, or nothing. Their own comes before ours of the same name."""
+    """Return the column that a user means, or nothing. The model's column goes before quorumlab's."""
     return next((each for each in (PREFIX + name, name) if each in table.schema.names[1:]), "")
 
 

@@ -1,4 +1,9 @@
-"""Bring the metrics of runs to one unit. The ledger keeps each number as it was printed."""
+"""Bring the metrics of runs to one unit. The ledger keeps each number as it was printed.
+
+A program may print "900 ms" in one run and "1.2 s" in the next. The unit is chosen when the runs are
+read, since no single run knows what the others will print. Here it is that of the first run, so the
+values become 900 and 1,200. If units do not convert, the metric is left out with a warning.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +40,9 @@ class Units:
     """How the metrics of some runs become comparable. All keys are stored names of metrics."""
 
     shown: dict[str, str] = field(default_factory=dict)
-    """The unit that they then have, if it is a known one."""
+    """The unit of each metric after the conversion, if it is a known one."""
     factors: dict[str, dict[str, Fraction]] = field(default_factory=dict)
-    """By printed unit."""
+    """For each metric, the factor that converts each of its printed units."""
     conflicts: dict[str, list[str]] = field(default_factory=dict)
     """Printed units that do not convert."""
 

@@ -1,1 +1,14 @@
-"""The mathematics of uncertain inputs, on plain arrays with a value for each draw or run."""
+"""The mathematics of uncertain inputs, on plain arrays with a value for each draw or run.
+
+A *draw* is one set of values of the inputs, and all points are run with the same draws. The modules
+here know nothing of runs or verdicts. `comparison/over_draws.py`, `comparison/tradeoffs.py` and
+`bands.py` give them their arrays.
+
+- `ranges`: the range of a difference, the chance of being the best, and percentiles.
+- `inputs`: which input causes the spread, and what knowing it would be worth.
+- `frontier`: which points are worth their cost, and at which price.
+- `simultaneous`: a confidence band for a whole curve.
+
+For example, a point's value minus the baseline's is -3, -2, 1 and 0 in four draws. `ranges.spread_of`
+finds that the point is lower in 50 % of the draws, and higher in 25 %.
+"""

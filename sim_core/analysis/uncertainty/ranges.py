@@ -22,7 +22,7 @@ class Spread(NamedTuple):
     sd_inputs: float | None = None
     """With several seeds per draw: the standard deviation that the inputs cause."""
     sd_chance: float | None = None
-    """And that which the model's own chance causes in a single run."""
+    """The standard deviation that the model's own chance causes in a single run."""
 
 
 class Percentile(NamedTuple):
