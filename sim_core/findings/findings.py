@@ -1,4 +1,24 @@
-"""The findings of a study. A method makes them, and the writer of each output knows no method."""
+"""The findings of a study. A method makes them, and the writer of each output knows no method.
+
+That works because the fields name forms of output, and not kinds of result. There is no field for a
+posterior or for Sobol' indices. A method turns those into sentences (`answer`), cells of text
+(`tables`), charts, files (`documents`) and numbers for MLflow (`metrics`). Its own objects travel in
+`analyses`, for Python. Only `comparison` has a type of its own, since several methods compare points.
+
+Outputs differ in their room, and only the method knows what matters most. So the method can also give
+short forms:
+
+    in full     where room is short
+    `answer`    `headline`, from `short_answer`
+    `tables`    `overview`, from `short_tables`
+    `charts`    `glance`, a table for outputs without pictures
+
+`charts` and `views` are functions, because importing Altair takes most of a second, and charts of
+curves read every step of their runs. A command that only prints the answer pays for neither.
+
+To show something new, put it into one of these fields in the method. Do not teach an output to
+recognise the method.
+"""
 
 from __future__ import annotations
 
@@ -44,9 +64,9 @@ class Findings:
     answer: Answer
     warnings: Sequence[Doubt] = ()
     tables: Sequence[ReportTable] = ()
-    """In full, for the report and for a paper."""
+    """All tables in full, for the report and for a paper."""
     charts: Charts = _no_charts
-    """The first one shows the answer."""
+    """Makes the charts. The first chart shows the answer."""
     methods: Sequence[Sentence] = ()
     """What was done, as a paper would say it."""
     documents: Mapping[str, Any] = field(default_factory=dict)
@@ -69,9 +89,9 @@ class Findings:
     short_tables: Sequence[ReportTable] | None = None
     """See `overview`."""
     footnotes: Sequence[str] = ()
-    """They stand below the full tables."""
+    """Notes that stand below the full tables."""
     remarks: Sequence[str] = ()
-    """How the rounds went."""
+    """Sentences on how the rounds of the study went."""
     main_files: Mapping[str, str] = field(default_factory=dict)
     """The files to point out, by what to call them."""
     next_steps: Sequence[NextStep] = ()

@@ -1,4 +1,9 @@
-"""The findings about points that stand side by side, in experiments or in another program's table."""
+"""The findings about points that stand side by side, in experiments or in another program's table.
+
+`compared` is the whole way from stored runs to `Findings`. It has the outcomes chosen, the points
+compared, and the bands of their curves read. `findings_of_points` is its last step, for callers that
+have a `Report` already or compare nothing.
+"""
 
 from __future__ import annotations
 

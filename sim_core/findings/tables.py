@@ -19,7 +19,7 @@ class Row(NamedTuple):
     cells: Sequence[str]
     css_class: str = ""
     values: Sequence[float] = ()
-    """In a table of means over a factor: those of the first metric, with NaN for a missing one."""
+    """In a table of means over a factor: the means of the first metric, with NaN for a missing one."""
 
 
 class ReportTable(NamedTuple):

@@ -1,4 +1,18 @@
-"""Expressions that turn a run's series into one number, such as `max(ill)` or `mean(ill[200:])`."""
+"""Expressions that turn a run's series into one number, such as `max(ill)` or `mean(ill[200:])`.
+
+An `Expression` is a function of one series. It can have a *window* of steps, written like a slice,
+and a *condition*, as in `first(ill>100)`. A `Threshold` compares the finished number, as in
+`max(ill)>100`, and gives 1 or 0. These few forms are parsed by patterns and not as Python, because
+the name of a series may contain spaces, brackets or operators.
+
+A run can stop before its *horizon*, which is the number of steps that was planned. Without a window,
+an expression covers the steps that the run has taken. A window names the same steps for all runs, so
+a run that has stopped counts with its final value there. This run stops after three of five steps:
+
+>>> dead = [0, 1, 5]
+>>> [parse_expression(text).evaluate(dead, horizon=5) for text in ("mean(dead)", "mean(dead[0:])")]
+[2.0, 3.2]
+"""
 
 from __future__ import annotations
 

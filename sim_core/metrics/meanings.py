@@ -62,7 +62,7 @@ class Meanings:
     """The metrics of an experiment."""
 
     declared: Mapping[str, Metric] = field(default_factory=dict)
-    """What its model says about them."""
+    """What the experiment's model says about its metrics."""
     named: tuple[str, ...] = ()
     """Metrics that the user has asked about."""
     has_cost: bool = False

@@ -1,4 +1,10 @@
-"""Keep a model's metrics apart from the columns and metrics that quorumlab adds."""
+"""Keep a model's metrics apart from the columns and metrics that quorumlab adds.
+
+A model may well report a `state` or a `cost`, but quorumlab's tables have such columns too. The
+model's metric is therefore stored as `metrics.state`. When runs are read, it also gets its own name
+back wherever that name is free (`under_own_names`). If the model itself writes `metrics.state`,
+that gets a second prefix, so that no two metrics are stored under one name.
+"""
 
 from __future__ import annotations
 

@@ -17,10 +17,10 @@ from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours, drawable
 from quorumlab.sim_core.findings.prose import span_of
 
 MAX_POINTS, MAX_RUNS, MAX_AGENTS, MAX_VARIABLES = 12, 20, 100_000, 8
-"""Runs and agents are those of a point."""
+"""The limits on runs and agents hold for each point."""
 LEVELS = {"lowest": 5, "low": 25, "median": 50, "high": 75, "highest": 95}
 SHARES = [*PALETTE[2:], *PALETTE[:2]]
-"""The first colours stand for points."""
+"""The colours of the shares. The palette's first colours come last, since they stand for points."""
 ROW, WIDTH = 24, 220
 
 

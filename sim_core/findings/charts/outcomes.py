@@ -44,7 +44,7 @@ SECOND_TITLES = {
     Statistic.LOW_TIME: ": time of lowest value",
     Statistic.MISSING: ": missing",
 }
-"""They tell the panels of one metric apart."""
+"""Additions to the titles, which tell the panels of one metric apart."""
 ENTRY = "entry"
 """The field that tells the entries of a dictionary apart."""
 

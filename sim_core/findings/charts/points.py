@@ -31,7 +31,7 @@ from quorumlab.sim_core.metrics.meanings import Direction
 
 MAX_POINTS = 40
 MAX_OF_SWEEP = 16
-"""A sweep has all its points in the charts over its factors."""
+"""A sweep shows fewer points here, because the charts over its factors have all of them."""
 MAX_RANKS = 20
 MAX_DOTS = 100
 """Runs drawn per point. More would overlap and take seconds to draw."""

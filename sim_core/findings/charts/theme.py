@@ -1,4 +1,4 @@
-"""Shared chart code: theme, metric labels, means and rendering."""
+"""What all charts share: the theme, the labels of metrics, tables of means, and rendering."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ class Colours:
     """Gives each point the same colour and line style in every chart."""
 
     def __init__(self, labels: Iterable[str], *, are_alike: bool = False) -> None:
-        """`labels` are all points, in their order. Those of a sweep `are_alike`, except as curves."""
+        """`labels` are all points, in their order. With `are_alike`, they differ only as curves."""
         self.are_alike = are_alike
         self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
 

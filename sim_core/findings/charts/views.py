@@ -1,4 +1,19 @@
-"""Charts of a metric over the factors that the reader chooses, for files, Python and the report."""
+"""Charts of a metric over the factors that the reader chooses, for files, Python and the report.
+
+The report lets its reader choose any metric and any axes, without a server. A finished chart for
+each choice would make the page far too large. So a chart is put together from parts:
+
+- a template for each kind of chart (`view_parts.TEMPLATES`), with gaps such as `$x` and `$color`,
+- the encodings of each factor, for every role that it can have (`view_parts.factor_parts`),
+- the titles, axis and columns of each metric (`Views.parts_of`).
+
+A `View` says which factor has which role, and `Views.specification` fills the gaps accordingly. For
+example, `View("wait", "curves", x=0, color=1)` draws `wait` over the first factor, with a line for
+each value of the second. Vega-Lite averages over any other factors.
+
+`Views.for_page` gives all parts to the report, where `explorer.js` fills the gaps in the same way.
+If you change `specification`, change that script too.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +48,7 @@ MAX_PANELS, MAX_SCATTERS = 16, 9
 MAX_DOTS = 2_000
 """Single runs or points in one chart."""
 MAX_VALUES = 400_000
-"""Numbers in a page."""
+"""The most numbers that the report's page holds for these charts."""
 OF_METRIC = ("axis", "scale", "ticks", "format", "runs_opacity", "mean_opacity")
 CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
