@@ -58,9 +58,10 @@ class JobSection(Frozen):
 
     env_set: dict[Name, Value] = Field({})
     """Environment variables of the model, by name. They are stored, and are part of a run's key.
-    `OMP_NUM_THREADS` allows a run several threads."""
+    Set `OMP_NUM_THREADS` to let a run use several threads."""
     env_copy: Annotated[Texts, AfterValidator(_may_be_copied)] = ()
-    """Variables of the command that other machines get too. Their values are not stored, and are no part of the key."""
+    """The environment variables that quorumlab copies from your command to other machines.
+    It does not store their values, and they are no part of a run's key."""
 
     def fixed(self) -> dict[str, str]:
         """Return the variables that are the same for every command and on every machine.

@@ -24,14 +24,14 @@ from typing import Any
 from .libraries import copy
 from .protocol import PACKAGE_FOLDER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
-from .startup._quorumlab_use import USES, Use
+from .startup._quorumlab_use import USES, SearchWatch
 
 _read: dict[str, list[int] | None] = {}
 _extended: dict[str, list[int]] = {}
 """Files that had content before the run appended to them, with their stamps then."""
 _searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
 _used: dict[str, None] = {}
-"""The events of `Use` in their order, each as its kind, a colon and a name."""
+"""The uses in their order, each as its kind, a colon and a name."""
 written: dict[str, str] = {}
 """The mode of each written file: `a` or `w`."""
 
@@ -77,7 +77,7 @@ def install() -> None:
         folders = filter(None, (f"{PACKAGE_FOLDER}/startup", os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
     _watch.install()
-    Use(_watch.note, _watch.may_be_of_project).install()
+    SearchWatch(_watch.note, _watch.may_be_of_project).install()
     if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
         accessor.stat, accessor.lstat = os.stat, os.lstat
     globber = getattr(sys.modules.get("glob"), "_StringGlobber", None)

@@ -98,9 +98,6 @@ class SearchWatch:
         return path is not None
 
 
-Use = SearchWatch  # the name under which `opened.py` imports it
-
-
 def path_in_project(file: Any, is_own: Callable[[str], bool]) -> str | None:
     """Return the absolute path of a file, or None if it cannot belong to the project."""
     if not isinstance(file, (str, bytes, os.PathLike)):  # a descriptor: its opening was noted
