@@ -8,6 +8,9 @@
 - op: add
   path: /spec/template/spec/securityContext/runAsNonRoot
   value: true
+- op: add # otherwise each new pod changes the permissions of every file in its volumes
+  path: /spec/template/spec/securityContext/fsGroupChangePolicy
+  value: OnRootMismatch
 - op: add
   path: /spec/template/spec/securityContext/seccompProfile
   value: {type: RuntimeDefault}

@@ -29,6 +29,7 @@ spec:
           startupProbe:
             httpGet: &health {path: /health, port: http}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 60
           readinessProbe: {httpGet: *health, periodSeconds: 10, timeoutSeconds: 5}
           livenessProbe: {httpGet: *health, periodSeconds: 20, timeoutSeconds: 5}

@@ -25,6 +25,7 @@ spec:
           startupProbe: &probe
             exec: {command: [pg_isready, --host, 127.0.0.1, --username, postgres]}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 60
           readinessProbe: {<<: *probe, failureThreshold: 3}
           livenessProbe: {<<: *probe, periodSeconds: 20, failureThreshold: 6}

@@ -28,6 +28,7 @@ spec:
           startupProbe:
             httpGet: {path: /api/health, port: http}
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 60
           readinessProbe: # also checks the database
             httpGet: {path: /api/ready, port: http}
