@@ -42,7 +42,10 @@ jobs:
       - uses: ./.github/actions/prepare
         with:
           python: "3.13"
-      - run: sudo ln -s /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin/
+      - name: Install micromamba, which fetches Compose and Kubernetes
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba
+          sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/
       - run: sudo make test-containers BASE_IMAGES=official
 
   ranges: # both ends of the versions that pyproject.toml allows

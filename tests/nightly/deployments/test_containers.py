@@ -8,7 +8,6 @@ import re
 import secrets
 import subprocess
 
-import httpx
 import pytest
 from mlflow import MlflowClient
 from playwright.sync_api import expect
@@ -54,9 +53,7 @@ class Compose:
         team.expect_as_by_hand(self.in_worker("python", "-c", team.READ, name), self.project)
 
     def n_finished_runs(self):
-        query = "SELECT count(*) FROM run WHERE state = 'finished'"
-        psql = ("psql", "--username=postgres", "--tuples-only", "--command", query, "quorumlab")
-        return int(self("exec", "--no-TTY", "postgres", *psql))
+        return int(self("exec", "--no-TTY", "postgres", *team.PSQL, team.COUNT_FINISHED_RUNS))
 
 
 @pytest.fixture(scope="module")
@@ -82,6 +79,8 @@ def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
     subprocess.run(["tar", "-x", "-C", release], input=packed.stdout, check=True)
     old = ("run", "--rm", "--no-deps", "--no-TTY", f"--volume={release}:/app:ro", "worker")
     study = ("quorumlab", "run", "+study=example", *SERVERS, "executor=inline")
+    where = "import quorumlab; print(quorumlab.__file__)"  # the release must hide today's code
+    assert compose.in_worker("python", "-c", where).startswith("/app/")
     compose(*old, *study, "experiment.name=old", "output.plots=false")
     # Podman's DNS pauses after a container has been removed.
     look_up = ("exec", "--no-TTY", "worker", "getent", "hosts", "postgres")
@@ -92,7 +91,6 @@ def test_workspace_and_ledger_of_the_last_release_open(compose, tmp_path):
 
 
 def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresql(compose, page):
-    n_before = compose.n_finished_runs()
     log_in(page, PREFECT, compose.prefect.password)
     form = Form(page, "market")
     form.run_name.fill("shares")
@@ -101,12 +99,12 @@ def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresq
     form.write("replicates", team.REPLICATES)
     flow_run = form.start()
     page.goto("about:blank")  # Prefect's page would keep a processor busy
-    wait_until(lambda: compose.n_finished_runs() > n_before, team.PATIENCE_SECONDS)
+    wait_until(compose.n_finished_runs, team.PATIENCE_SECONDS)
     compose("kill", "ray-worker")
-    assert compose.n_finished_runs() < n_before + 8
+    assert compose.n_finished_runs() < 8
     compose("restart", "--no-deps", "postgres")
     compose("up", "--detach", "--no-deps", "--no-build", "--pull=never", "ray-worker")
-    wait_until(lambda: httpx.get(f"{PREFECT}/api/ready", timeout=60).is_success)
+    compose.prefect.wait_until_ready()
     compose.prefect.expect_completed(flow_run)
     compose.expect_as_by_hand("shares")
     printed = compose.in_worker("sh", "-c", "cat /workspace/run_files/*/printed.txt")
@@ -137,4 +135,4 @@ def test_schedule_fires(compose):
 def test_dashboard_reads_the_ledger(page):
     dashboard = Dashboard(page, DASHBOARD)
     page.goto(f"{DASHBOARD}/?experiment=shares")
-    expect(dashboard.tile("Runs finished")).to_contain_text("8")
+    expect(dashboard.tile("Runs finished").get_by_test_id("stMetricValue")).to_have_text("8")

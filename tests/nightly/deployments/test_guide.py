@@ -1,14 +1,13 @@
 """The commands of the deployment guide, read from the page and run in a shell.
 
-The tests use their own Compose project, image tags, registry and Kubernetes API server, so they
-cannot change an existing deployment.
+The tests use their own Compose project, image tags and registry, so they cannot change an existing
+deployment. The commands for kubectl are in test_pods.py.
 """
 
 from __future__ import annotations
 
 import json
 import re
-import secrets
 import tempfile
 import zipfile
 from collections.abc import Iterator
@@ -18,7 +17,6 @@ import pytest
 
 from tests.support.commands.program import prefect_server
 from tests.support.commands.shell import Shell, copy_checkout
-from tests.support.docs.pages import ROOT, blocks_of
 from tests.support.services.ports import free_port
 from tests.support.services.ray_cluster import ANY_PORTS, PATIENT
 
@@ -35,75 +33,6 @@ file.write_text(text.replace("AUTH_STRING=", "AUTH_STRING=admin:"))
 @pytest.fixture
 def shell(tmp_path: Path) -> Shell:
     return copy_checkout(tmp_path)
-
-
-@pytest.fixture
-def commands(request: pytest.FixtureRequest) -> str:
-    """Return the blocks of the guide that are marked with the current test."""
-    pages = ("deployments/README.md", "docs/guides/cluster.md")
-    blocks = [b for page in pages for b in blocks_of(ROOT / page)]
-    texts = [b.text for b in blocks if (b.mark or "").endswith(f"::{request.node.name}")]
-    assert texts
-    return "\n".join(texts)
-
-
-@pytest.fixture
-def kubernetes(shell: Shell) -> Iterator[None]:
-    """Start a Kubernetes API server without nodes, and create the reader's certificates."""
-    shell.require("hash etcd kube-apiserver kubectl htpasswd openssl curl")
-    client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
-    port, token = free_port(), secrets.token_hex()
-    shell.run(f"""
-        for name in api prefect mlflow dashboard; do
-            openssl req -x509 -newkey rsa:2048 -nodes -keyout $name.key -out $name.crt \
-                -subj /CN=$name -addext subjectAltName=IP:127.0.0.1
-        done
-        echo {token},admin,1,system:masters > tokens.csv
-        kubectl config set-cluster test --server https://127.0.0.1:{port} \
-            --certificate-authority api.crt
-        kubectl config set-credentials admin --token {token}
-        kubectl config set-context test --cluster test --user admin
-        kubectl config use-context test
-    """)
-    etcd = f"""etcd --listen-client-urls {client} --advertise-client-urls {client}
-        --listen-peer-urls {peer}"""
-    api = f"""kube-apiserver --etcd-servers {client} --bind-address 127.0.0.1 --secure-port {port}
-        --advertise-address 127.0.0.1 --endpoint-reconciler-type none
-        --tls-cert-file api.crt --tls-private-key-file api.key
-        --token-auth-file tokens.csv --authorization-mode RBAC --service-account-issuer test
-        --service-account-key-file api.key --service-account-signing-key-file api.key"""
-    with (
-        shell.serve(etcd.replace("\n", ""), ready=f"curl --fail {client}/health"),
-        shell.serve(api.replace("\n", ""), ready="kubectl get --raw /readyz"),
-    ):
-        yield
-
-
-@pytest.mark.usefixtures("kubernetes")
-def test_kubectl_creates_workloads_and_their_secrets(shell: Shell, commands: str) -> None:
-    assert "job.batch/register" in shell.run(commands, typed="password\npassword\n")
-
-    def find(kinds: str, path: str) -> set[str]:
-        found = shell.run(f"kubectl get {kinds} --output 'jsonpath={{{path}}}'").split()
-        assert found, path
-        return set(found)
-
-    items = json.loads(shell.run("kubectl get secrets --output json"))["items"]
-    created = {item["metadata"]["name"]: item["data"] for item in items}
-    workloads = "deployments,statefulsets,jobs"
-    for reference in map(json.loads, find(workloads, "..secretKeyRef")):
-        assert created[reference["name"]][reference["key"]]
-    assert find(workloads, "..secretRef.name") <= set(created)
-    assert find(f"{workloads},ingresses", "..secretName") <= set(created)
-    for name in find("ingresses", r"..nginx\.org/basic-auth-secret"):
-        assert created[name]["htpasswd"]
-    for client, key in {
-        "worker": "LEDGER_PASSWORD",
-        "prefect": "PREFECT_DATABASE_PASSWORD",
-        "mlflow": "MLFLOW_DATABASE_PASSWORD",
-        "dashboard": "DASHBOARD_DATABASE_PASSWORD",
-    }.items():
-        assert created[client]["DATABASE_PASSWORD"] == created["postgres"][key]
 
 
 @pytest.fixture

@@ -7,8 +7,10 @@ if [ "$(id -u)" != 0 ]; then
     exit 1
 fi
 export CONTAINER_CACHE=${CONTAINER_CACHE:-$HOME/.cache/quorumlab-containers}
-export PATH=$PATH:$CONTAINER_CACHE/programs/bin
-packages=(podman runc netavark aardvark-dns catatonit iptables iproute2 mmdebstrap)
+export PATH=$CONTAINER_CACHE/programs/bin:$PATH
+packages=(podman runc netavark aardvark-dns catatonit iptables iproute2 procps mmdebstrap)
+command -v containerd >/dev/null || packages+=(containerd) # Docker brings its own
+command -v htpasswd >/dev/null || packages+=(apache2-utils)
 if [ -z "${CHROMIUM:-}" ] && ! command -v chromium chromium-browser google-chrome >/dev/null; then
     packages+=(chromium)
 fi
@@ -16,14 +18,20 @@ if ! dpkg --status "${packages[@]}" >/dev/null 2>&1; then
     apt-get update -qq
     apt-get install -y -qq --no-install-recommends "${packages[@]}"
 fi
-if ! hash docker-compose kubectl 2>/dev/null; then # Debian 12 has versions that are too old
+if [ ! -e "$CONTAINER_CACHE/programs/bin/coredns" ]; then # Debian 12 lacks these, or has old versions
     if ! command -v micromamba >/dev/null; then
-        echo "Install docker-compose 2.24 or later and kubectl, or micromamba, which fetches them." >&2
+        echo "Install micromamba, which fetches Compose and Kubernetes from conda-forge." >&2
         exit 1
     fi
     micromamba create --yes --quiet --prefix "$CONTAINER_CACHE/programs" --channel conda-forge \
-        docker-compose kubernetes-client
+        docker-compose kubernetes-{client,node,server}=1.34 etcd cni-plugins coredns
 fi
 .venv/bin/python -m tests.support.containers.downloads
-exec unshare --net sh -c 'ip link set lo up && exec "$@"' - .venv/bin/python -m pytest --verbose -m nightly \
-    tests/nightly/deployments/test_containers.py tests/nightly/deployments/test_pods.py "$@"
+report=$(mktemp)
+trap 'rm "$report"' EXIT
+unshare --net sh -c 'ip link set lo up && exec "$@"' - .venv/bin/python -m pytest --verbose -m nightly \
+    -ra --junit-xml "$report" tests/nightly/deployments/test_{containers,pods}.py "$@"
+if grep --quiet '<skipped' "$report"; then
+    echo "Tests were skipped, for the reasons above. No other target runs them, so this is a failure." >&2
+    exit 1
+fi

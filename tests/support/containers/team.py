@@ -2,11 +2,16 @@
 
 import json
 import runpy
+import shlex
+import tempfile
 from datetime import UTC, datetime, timedelta
+from functools import cache
+from pathlib import Path
 
 import httpx
 import pytest
 
+from tests.support.commands.shell import Shell
 from tests.support.hosts.network import wait_until
 
 PATIENCE_SECONDS = 900
@@ -73,6 +78,9 @@ deployments:
 }
 READ = "import quorumlab, sys; print(quorumlab.load(sys.argv[1]).runs.to_json(orient='records', double_precision=15))"
 """A program that prints the runs of an experiment."""
+PSQL = ("psql", "--username=postgres", "--dbname=quorumlab", "--tuples-only", "--command")
+COUNT_FINISHED_RUNS = """SELECT count(*) FROM run JOIN experimentrun AS link ON link.run = run.id
+    WHERE link.experiment = 'shares' AND run.state = 'finished'"""
 
 
 def write_project(folder):
@@ -82,10 +90,25 @@ def write_project(folder):
     return folder
 
 
+def _seeds(runs):
+    return sorted((run["parameters.share"], run["model_seed"]) for run in runs)
+
+
+@cache
+def _seeds_of_a_local_run():
+    with tempfile.TemporaryDirectory() as folder:
+        shell = Shell(write_project(Path(folder)))
+        shell.run(
+            "quorumlab run +study=example executor=inline tracking=off experiment.name=local"
+        )
+        return _seeds(json.loads(shell.run(f"python -c {shlex.quote(READ)} local")))
+
+
 def expect_as_by_hand(printed, project):
-    """Compare what `READ` has printed with a plain loop outside the containers."""
+    """Expect that `READ` has printed the seeds of a local run, and the results of a plain loop."""
     runs, market = json.loads(printed), runpy.run_path(str(project / "model.py"))["Market"]
-    assert sorted(run["parameters.share"] for run in runs) == sorted(SHARES * REPLICATES)
+    assert len(set(_seeds(runs))) == len(SHARES) * REPLICATES
+    assert _seeds(runs) == _seeds_of_a_local_run()
     for run in runs:
         model = market(run["parameters.share"], seed=run["model_seed"])
         for _ in range(STEPS):
@@ -104,6 +127,10 @@ class PrefectApi:
             headers = {"Prefect-Csrf-Client": "test", "Prefect-Csrf-Token": token}
             reply = client.request(method, path, json=body, headers=headers).raise_for_status()
         return reply.json() if reply.content else None
+
+    def wait_until_ready(self):
+        """The server is ready when it reaches its database."""
+        wait_until(lambda: httpx.get(f"{self.address}/api/ready", timeout=60).is_success)
 
     def pause_other_schedules(self):
         """The built-in model's hourly runs would take the processors, and be counted with ours."""

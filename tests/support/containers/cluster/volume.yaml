@@ -1,0 +1,11 @@
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: volume-NUMBER}
+spec:
+  capacity: {storage: 1Ti}
+  accessModes: [ReadWriteOnce, ReadWriteMany]
+  local: {path: /var/lib/volumes/NUMBER}
+  nodeAffinity:
+    required:
+      nodeSelectorTerms:
+        - matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [localhost]}]
