@@ -98,9 +98,7 @@ def _seeds(runs):
 def _seeds_of_a_local_run():
     with tempfile.TemporaryDirectory() as folder:
         shell = Shell(write_project(Path(folder)))
-        shell.run(
-            "quorumlab run +study=example executor=inline tracking=off experiment.name=local"
-        )
+        shell.run("quorumlab run +study=example executor=inline tracking=off experiment.name=local")
         return _seeds(json.loads(shell.run(f"python -c {shlex.quote(READ)} local")))
 
 
