@@ -13,6 +13,8 @@
 Batches are cut as workers become free, and not all in advance, because their size depends on how long
 the runs turn out to take. Runs can also join the schedule late: a batch may hand runs back, a run may
 wait for a shared warm-up, and another command may give up runs that both experiments have.
+
+A round ends early if its first runs all fail with the same error (`execution.early_failure`).
 """
 
 from __future__ import annotations
@@ -105,7 +107,8 @@ def simulate(
                     executor = _start_executor(session, current, needs, stack)
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
-                # A search expects some points to fail, and a second command is meant to try all.
+                # A search expects some points to fail, and a second command must get beyond the runs
+                # that have failed in the first. See `execution/early_failure.py`.
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
                 what = f"simulating {len(missing)} more runs" if executed else "simulating"

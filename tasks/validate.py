@@ -1,4 +1,13 @@
-"""The stage `validate`: check the finished runs that have changed since they were found valid."""
+"""The stage `validate`: check the finished runs that have changed since they were found valid.
+
+With `validation.mode=strict`, a run that fails is quarantined. That verdict belongs to this experiment,
+because another one may share the run with other expectations, another horizon or another mode. A broken
+hash chain is different. It means that the stored rows are *damaged*: they are no longer those that the
+run has committed, whoever reads them. So damage is marked on the attempt itself, and no experiment
+counts or reuses its result until `quorumlab replay` has restored it.
+
+`validation/__init__.py` describes the checks.
+"""
 
 from __future__ import annotations
 
@@ -68,10 +77,10 @@ def try_new_expectations(session: Session, existing: Experiment) -> None:
 def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport) -> None:
     """Tell all experiments of broken hash chains. Any other failure is this experiment's judgement."""
     breaks = {f.run_id: f"{CHAIN}: {f.detail}" for f in report.failed if f.expectation == CHAIN}
-    session.ledger.mark_damage(
-        {run.id: breaks[run.run_key] for run in runs if run.run_key in breaks},
-        [run.id for run in runs if not run.is_finished and run.run_key not in breaks],
-    )
+    damaged = {run.id: breaks[run.run_key] for run in runs if run.run_key in breaks}
+    # These runs were quarantined, but their chains are whole now. They lose any mark of damage.
+    sound = [run.id for run in runs if not run.is_finished and run.run_key not in breaks]
+    session.ledger.mark_damage(damaged, sound)
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:
@@ -82,8 +91,8 @@ def uses_great_expectations(config: ExperimentConfig) -> bool:
 def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
     ledger, expectations = session.ledger, session.config.validation.expectations
     of_ledger = report_on(ledger, finished, _check_changed(session, finished))
-    damaged = {failure.run_id for failure in of_ledger.failed}
-    own = check_expectations(ledger, finished, expectations, damaged=damaged)
+    breaking_rules = {failure.run_id for failure in of_ledger.failed}
+    own = check_expectations(ledger, finished, expectations, breaking_rules=breaking_rules)
     if uses_great_expectations(session.config) and not has_suites(session.folder, of_ledger + own):
         of_ledger = _with_suites(session, finished, of_ledger)
     return of_ledger + own

@@ -8,8 +8,9 @@
 
 An archive comes from a stranger, so `checked` reads all of it before `unpack` writes anything. It
 refuses an archive that is too large or of a later format, that has a link, a name that leaves the
-folder or a name twice, or whose files do not match their checksums. `is_allowed` also refuses `.git`
-and `.venv`, because git and Python execute what they find there.
+folder or a name twice, or whose files do not match their checksums. `is_allowed` also refuses `.git` in
+any folder, and `project/.venv`, where the reviewer's environment is built. Git and Python execute what
+they find there.
 
 The checksums show damage. They do not show who made the archive, since whoever changes a file can
 change its checksum too.
@@ -57,7 +58,11 @@ class Manifest(BaseModel, frozen=True):
     python: str | None = Field(None, pattern=r"^\d\.\d{1,2}$")
     """The version that a user's model ran in."""
     left_out: dict[str, str] = {}
-    """What runs need and the archive lacks, with the reason. Earlier releases named other files too."""
+    """The files that runs need and the archive lacks, each with the reason.
+
+    These names are published, unlike those in `ProjectFiles.left_out`. In the archives of earlier
+    releases, the list also has files that no run needs.
+    """
 
 
 def is_allowed(name: str) -> bool:

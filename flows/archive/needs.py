@@ -5,15 +5,18 @@ give away private work, and too few keep a reviewer from repeating the runs. The
 (`versions/use.py`) cannot decide this alone. They are made for reuse, where too much is harmless: a run
 that lists `data/` counts as using every file there. So each file is put into one of three groups:
 
-- *certain*: the model's code, declared inputs, and the files that a run's record names;
+- *certain*: the model's code, declared inputs, and the files that a run's record names, except those
+  that runs have only looked at while they went through a folder (`_only_looked_at`);
 - *likely*: files that runs may need, by one of the guesses below;
 - *unneeded*: all others, each with the reason that the user is shown.
 
-`_Evidence.needs` takes these steps:
+`_Clues.needs` takes these steps:
 
 1. It adds the files that observed runs have asked for by name.
 2. In a folder that runs have listed, a file can matter although no run opened it, as when the model
-   counts the files. It adds those that match a pattern in the code. Without a match, it adds the folder.
+   counts the files. It adds those that match a pattern in the code. Without a match, it adds the
+   folder's files, or only those in git if the inputs are there. It never adds the whole top folder of
+   the project (`_guess_without_pattern`).
 3. For unobserved runs, such as those of an R script, it adds what git tracks, or without git the version.
 4. Failed runs have no record, so it adds the files that their settings name.
 
@@ -97,7 +100,7 @@ def needs_of(
             runs.setdefault(values["frozen"], [])
         for row in rows:
             runs[points[row.point]["frozen"]].append(row)
-    return [_Evidence(store, store.version(frozen), rows).needs() for frozen, rows in runs.items()]
+    return [_Clues(store, store.version(frozen), rows).needs() for frozen, rows in runs.items()]
 
 
 def texts_in(value: Any) -> Iterator[str]:
@@ -113,7 +116,7 @@ def texts_in(value: Any) -> Iterator[str]:
             yield from texts_in(part)
 
 
-class _Evidence:
+class _Clues:
     """All that tells which files some runs of a version have used."""
 
     def __init__(self, store: VersionStore, version: Version, rows: Sequence[RunRow]) -> None:
@@ -147,11 +150,12 @@ class _Evidence:
         needs.certain |= Contents(self._version).files_of(without_listings)
         needs.certain &= self._names
         needs.likely |= (paths & self._names) - self._outputs
-        # The record of a run with many files names only their folders. The history has the files.
+        # The record of a run with many files names only their folders (`Use.shortened`). The history of
+        # the project's files still tells which of them were opened.
         for tree in {tree for each in self._used.uses for tree in _shortened(each)}:
             below = _below(tree, self._names)
             needs.certain |= below & self._opened
-            if not self._opened and len(below) > MAX_PATHS // 2:  # they ran on another machine
+            if not self._opened and len(below) > MAX_PATHS // 2:  # the runs left no history here
                 needs.guesses |= below
 
     def _add_from_listed_folders(self, needs: Needs) -> None:
@@ -161,7 +165,8 @@ class _Evidence:
         in_lists = {name for tree in listed_folders for name in self._by_folder.get(tree, ())}
         named = {part for word in words for part in word.split("/")}
         for folder in listed_folders:
-            # A recursive search lists every folder below its start. The start decides for them all.
+            # A recursive search of `data` also lists `data/old`. Such a subfolder gets no guess of its
+            # own, unless the model names it, because the guess for `data` covers all files below it.
             is_on_the_way = _folder(folder) in listed_folders and PurePath(folder).name not in named
             if folder == "." or not is_on_the_way:
                 below = _below(folder, in_lists)
@@ -172,12 +177,13 @@ class _Evidence:
         needs.unneeded |= dict.fromkeys(in_lists, UNOPENED)
 
     def _guess_without_pattern(self, folder: str, names: set[str]) -> set[str]:
-        """Return which files of a listed folder to publish, if no pattern in the code matches any.
+        """Return which files of a listed folder to propose, if no pattern in the code matches any.
 
         Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open `a.csv`.
         If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and the untracked
         `scratch.csv` is probably not one of them. If git tracks only a `README` there, the inputs are kept
-        out of git. Git then says nothing about which files matter, and all are published.
+        out of git. Git then says nothing about which files matter, so all are proposed. `project.py`
+        still leaves out those that are private or excluded.
         """
         if folder == ".":  # any private file may lie in the project's top folder
             return set()
@@ -188,9 +194,11 @@ class _Evidence:
         return names
 
     def _only_looked_at(self, use: Use) -> set[str]:
-        """Return the unopened files of each listed folder in which runs have asked about every file.
+        """Return the files that runs have asked about only because they went through a whole folder.
 
-        A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file into the record.
+        A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file of the folder into
+        the record. If the record has all files of a listed folder, those that no run has opened are
+        returned.
         """
         if not self._opened:  # without a history, no file is known to be unopened
             return set()

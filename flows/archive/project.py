@@ -14,8 +14,10 @@ A file of either kind stays out if `--exclude` names it (`EXCLUDED`), or if its 
 a secret (`CONFIDENTIAL`). `--include` overrules `PRIVATE`, `IGNORED`, `LARGE` and `CONFIDENTIAL`.
 Files that describe the study, such as `conf/` and the licence, are added although no run reads them.
 
-Leaving out a needed file gives a warning. It is an error only for an excluded or confidential file that
-*every* run requires, such as the model's own source file, because nothing could then be repeated.
+Leaving out a file that runs have read only gives a warning, even if no run can be repeated without it.
+Results on confidential data must be publishable, and a reviewer can still read and verify them. It is
+an error only if an excluded or confidential file is in `Version.required`, and so belongs to the model
+itself: its source code, its parameter file or template, or one of its `inputs=[...]`.
 
 Example: runs read `data/patients.csv`, which git ignores. It is left out as `PRIVATE` and counts as
 `missing`. With `--include data/patients.csv` it is packed, if it has not changed since the runs.
@@ -72,7 +74,10 @@ class ProjectFiles:
     """The place in the project of each folder with a model."""
     packed: set[str] = field(default_factory=set)
     left_out: dict[str, str] = field(default_factory=dict)
-    """The reason for each file that stays out. Only the author may see these names."""
+    """The reason for each file that stays out. Only the author may see these names.
+
+    The published `Manifest.left_out` is another list, which `staging.py` makes (`lacking`).
+    """
     needed: set[str] = field(default_factory=set)
     """The files that runs are known to need, packed or not."""
     outdated: set[str] = field(default_factory=set)
@@ -109,7 +114,7 @@ class ProjectFiles:
             self._add_stored(self.source / name, name, file)
 
     def add_versions(self, every: Sequence[Needs]) -> None:
-        """Add what runs need. Where versions differ, the folder shows the first one's file.
+        """Add what runs need. Where versions differ, the folder shows the file of the first in `every`.
 
         Raises:
             UserError: a file of the model itself is excluded, or seems to hold a secret.
@@ -118,8 +123,9 @@ class ProjectFiles:
             root = self.store.root_of(version)
             place = "." if root == self.store.start_of(version) else f"models/{root.name}"
             self.roots |= {root: place, version.root: place}
-        # Versions that share runs must still agree in the archive. So a file that one version needs
-        # is also taken for every other version that has it with the same meaning.
+        # Two versions can share runs because they have the same files. If the archive kept a file for
+        # only one of them, they would differ there, and the shared runs would not hold for both. So a
+        # file that one version needs is packed for each version that has it with the same `meaning`.
         wanted = {
             (name, needs.version.meanings.get(name))
             for needs in every
@@ -141,10 +147,10 @@ class ProjectFiles:
                     self.left_out.setdefault(shown, EXCLUDED if is_excluded else why)
 
     def _wanted(self, needs: Needs) -> set[str]:
-        """Return the files to take as the runs had them.
+        """Return the files that are packed from the stored version, and not from today's folder.
 
-        An unused file that `--include` names is not among them, unless it has been deleted since.
-        `add_all` takes it as it is today.
+        If `--include` names a file that no run has used, the author means today's file, which `add_all`
+        packs. The stored one is taken only if the file has been deleted since.
         """
         root = self.store.root_of(needs.version)
         included = {
@@ -274,7 +280,8 @@ class ProjectFiles:
                 write_whole(self.target / name, content)
                 (self.target / name).chmod(0o755 if is_executable else 0o644)
                 self.packed.add(name)
-            # A needed file stays noted as left out, since another experiment lacks its form of it.
+            # Another experiment may need another content of this file, which could not be packed. So a
+            # needed file keeps its entry in `left_out`, although one of its contents is packed now.
             if name not in self.needed:
                 self.left_out.pop(name, None)
             return True

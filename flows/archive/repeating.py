@@ -10,8 +10,12 @@
 The ledger is only read, so a run that differs changes no stored result.
 
 Each run gets an `Agreement`. If `profit` was 1520.0, then 1520.0000000002 is *equal within rounding*,
-and 1520.1 is *different*, as is a run that fails. Comparing ledger heads alone, as `replay` does, would
-call both different, and so could not tell another processor from another model.
+and 1520.1 is *different*, as is a run that fails. An exact comparison, as in `replay`, would call both
+different, and so could not tell another processor from another model.
+
+The built-in model stores no series, so its steps can be compared only by the head of their hash chain.
+If its results agree and only the head differs, the run counts as equal within rounding, with the remark
+`OTHER_STEPS`. The size of the difference in the steps is not known then.
 """
 
 from __future__ import annotations

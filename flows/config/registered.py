@@ -1,6 +1,13 @@
 """The models that an operator has registered in `conf/model`, and what a form may set for them.
 
-Values from a form are data: they choose no program, and a file only from what the project declares.
+A form is trusted less than the command line. Whoever has a command line can run any program anyway. But
+a form can be filled in by anyone who may start a flow run, and its values are used with the rights of
+Prefect's worker, on that worker's host. A free choice of program or path would let that person execute
+code or read files there (see SECURITY.md).
+
+So values from a form are data: they choose no program, and a file only from what the project declares.
+`Registration.check` tests one value, and `refuse_untrusted` a whole configuration. The flows in
+`flows/deployed/` call them, and `model_form.py` there offers only fields that fit these rules.
 """
 
 from __future__ import annotations
@@ -145,8 +152,13 @@ class Registration:
             if part in (defaults.get(key), *self.choices.get(key, ())):
                 continue
             is_code = key.partition(".")[0] in self.in_templates
-            is_text = isinstance(part, str) and (is_code or not is_word(part))
-            if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
+            is_forbidden_text = isinstance(part, str) and (is_code or not is_word(part))
+            if (
+                is_forbidden_text
+                or is_path(defaults.get(key))
+                or key in self.choices
+                or name in self.choices
+            ):
                 raise ConfigurationError(
                     f"{self.prefix}{key}={shown(part)}: a form cannot choose this value. To allow it, list "
                     f"it under choices.{listed_under}{key} in the model's file in conf/model",

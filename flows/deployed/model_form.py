@@ -10,8 +10,11 @@ time, so `model_form` gives a generic function both. For `def shop(tills=2, wage
 2. `_parameter_field` chooses the field's type. Most fields take one value, or a list to sweep.
 3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
 
-A free text could be a path, or become source in a template. So the field of a text takes only a plain
-word, or one of the `choices` in the model's file. If a template uses the value, it takes only the choices.
+A form is trusted less than the command line, because its user need not have the right to run programs
+or read files on the host of Prefect's worker. `flows/config/registered.py` has the rules, and checks
+the values again. A free text could be a path, or become source in a template. So the field of a text
+takes only a plain word, or one of the `choices` in the model's file. If a template uses the value, it
+takes only the choices.
 """
 
 from __future__ import annotations

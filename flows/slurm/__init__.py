@@ -10,7 +10,9 @@ One job runs a whole experiment, with its own driver. With
    project do not reach the job. `memory.py` adds a request for memory if the site's default is too small.
 3. The job runs `quorumlab job FOLDER` (`flows/cli/commands/job.py`). `allocation.py` gives it worker
    processes on one node, or a Ray of its own on several, which `node.py` keeps running on each.
-4. A minute before the time limit, SLURM sends a signal. The job stops its runs, and queues itself again.
+4. A minute before the time limit, SLURM sends a signal. The job stops its runs. It queues itself again,
+   unless it has had the workspace and stored nothing in the whole allocation, or has been restarted 20
+   times. `flows/cli/commands/job.py` decides that, and says why.
 5. Meanwhile `quorumlab status` on the login host prints how the job stands (`status.py`).
 
 A workspace belongs to one host at a time, because some file systems keep locks to each host. So

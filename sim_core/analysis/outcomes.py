@@ -32,14 +32,19 @@ tests that follow would no longer keep their error rate, since their subject was
    values and of early ends, and marks outcomes that repeat a setting or another outcome as minor.
 
 The result is a copy of the runs for the answer alone, so that files such as runs.parquet keep their
-columns. Nothing is stored in the ledger.
+columns. Scripts that unpack the rows of a comparison get no new row either, except in `effects`, whose
+number of rows has always varied. Nothing is stored in the ledger.
 
 Outcomes keep the model's order: the first of each metric, then the further ones. Outcomes in which
-the seed plays no part follow, because they are usually derived from settings. Minor ones come last.
-The order matters, since late outcomes get less of the error rate (`holm_with_priority`).
+the seed plays no part follow, because they are usually derived from settings. They are still tested and
+drawn. Minor ones come last. The order matters, since late outcomes get less of the error rate
+(`holm_with_priority`).
 
 For example, a model reports `ill` and `recovered` in an outbreak. Its outcomes are `max(ill)`,
 `recovered` and `argmax(ill)`.
+
+`length` includes the runs that reach the limit. A mean over the others would be undefined at some
+points, and would seem to fall where few runs end.
 """
 
 from __future__ import annotations
@@ -80,19 +85,20 @@ EXTREMES = (".min", ".max")
 
 
 def with_outcomes(
-    runs: Sequence[RunRecord], evaluate: Evaluate, open_metrics: Collection[str] = (LENGTH,)
+    runs: Sequence[RunRecord], evaluate: Evaluate, named_by_us: Collection[str] = (LENGTH,)
 ) -> list[RunRecord]:
     """Return the runs with the outcomes' values in their `metrics`, and their list in `meanings`.
 
     To compare two experiments, pass the runs of both, so that they get the same outcomes.
-    `open_metrics` are the metrics in `Meanings.named` that quorumlab has added, and not the user.
+    `named_by_us` are the metrics that quorumlab has put into `Meanings.named`. They stay open, although
+    the metrics that the user has put there do not.
     """
     meanings, known = meanings_of(runs), metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     if LENGTH not in known and any(_have_unequal_ends(finished, metric) for metric in metrics):
-        metrics, open_metrics = [*metrics, LENGTH], [*open_metrics, LENGTH]
-    chooser = _Chooser(finished, meanings, metrics, open_metrics)
+        metrics, named_by_us = [*metrics, LENGTH], [*named_by_us, LENGTH]
+    chooser = _Chooser(finished, meanings, metrics, named_by_us)
     if not finished or not any(map(chooser.is_open, metrics)):
         return list(runs)
     proposals = {metric: chooser.proposal(metric) for metric in metrics}
@@ -180,9 +186,9 @@ class _Chooser:
         runs: Sequence[RunRecord],
         meanings: Meanings,
         metrics: Sequence[str] = (),
-        open_metrics: Collection[str] = (),
+        named_by_us: Collection[str] = (),
     ) -> None:
-        self._open_metrics = open_metrics
+        self._named_by_us = named_by_us
         self._meanings, self._metrics = meanings, metrics
         self.series = Proposer(runs)
         self._n_entries = Counter(filter(None, map(dictionary_of, metrics)))
@@ -192,13 +198,13 @@ class _Chooser:
         meanings = self._meanings
         if metric in meanings.declared or metric.removeprefix(PREFIX) in meanings.declared:
             return False
-        return metric in self._open_metrics or not meanings.is_asked_for(metric)
+        return metric in self._named_by_us or not meanings.is_asked_for(metric)
 
     def proposal(self, metric: str) -> Proposal:
         """Return the outcomes that the courses of a metric suggest."""
         if not self.is_open(metric):
             return Proposal([Outcome(metric, metric, is_given=True)], [])
-        if metric == LENGTH and metric in self._open_metrics and metric not in self.series.courses:
+        if metric == LENGTH and metric in self._named_by_us and metric not in self.series.courses:
             return Proposal(
                 [Outcome(metric, metric, words="the length of a run", detail="steps")], []
             )
@@ -245,7 +251,7 @@ class _Chooser:
             if all(len({*table.values(each.name).tolist()}) == 1 for each in own):
                 own = [each for each in own if each.name == metric] or own  # such as a clock
             own = own or [Outcome(metric, metric)]
-            if metric == LENGTH and metric in self._open_metrics:
+            if metric == LENGTH and metric in self._named_by_us:
                 own += self._of_early_ends(table)
             for outcome in own:
                 first += [outcome, *(self._of_gaps(outcome, table) if outcome is own[0] else ())]
@@ -254,7 +260,7 @@ class _Chooser:
         is_random = {each.name: not self._is_fixed(each, table) for each in outcomes}
         outcomes.sort(key=lambda o: (o.is_minor, bool(o.repeats), not is_random[o.name]))
         ends = [o for o in outcomes[BEFORE_LENGTH:] if o.metric == LENGTH and not o.is_minor]
-        ends = ends if LENGTH in self._open_metrics else []
+        ends = ends if LENGTH in self._named_by_us else []
         return list(dict.fromkeys([*outcomes[:BEFORE_LENGTH], *ends, *outcomes]))
 
     def _is_fixed(self, outcome: Outcome, table: _Table) -> bool:

@@ -1,22 +1,25 @@
 """Choose which stored attempt a run gets: this is where results are reused, and checkpoints are picked.
 
-All functions take the attempts with one run key, the experiment's own first and then from oldest to
-newest (see `attempts`). The key already says that model, settings and seed are the same. The
-functions change nothing. `links` asks them when an experiment is registered, and `claims` again
-before each batch, because another command may have stored something meanwhile. The first of these
-that applies is taken:
+`with_result`, `to_wait_for` and `to_simulate` take the attempts with one run key, the experiment's own
+first and then from oldest to newest (see `attempts`). The key already says that model, settings and
+seed are the same. The functions change nothing. `links` asks them when an experiment is registered, and
+`claims` again before each batch, because another command may have stored something meanwhile. The first
+of these that applies is taken:
 
 1. **Reuse a result** (`with_result`). The attempt has a result at exactly the horizon that is asked
    for, keeps the rows that `ledger.detail` asks for, and the model agrees (`can_reuse`): a user's
    model refuses if the run has used a file that differs in this experiment's version. A result that
    the experiment does not have yet must also be undamaged and pass `can_share`, for which a user's
    model checks that its tables are whole and its input files unchanged. A result that it has
-   already is spared those checks, so that a finished experiment stays as it is.
+   already is spared those checks, so that a finished experiment stays as it is. The settings under
+   `limits` play no part, because they bound the work of a command, and reuse is no work.
 2. **Wait** (`to_wait_for`), if a living command of another experiment is simulating steps that the
    run needs.
 3. **Resume** (`to_simulate`) from the latest checkpoint at or before the horizon, in any undamaged
-   attempt that no other command is simulating. An attempt whose result was refused in 1 offers no
-   checkpoint.
+   attempt that no other command is simulating. If the experiment has a running attempt, that comes
+   first, even with an earlier checkpoint (`_progress` says why). An attempt whose result was refused in
+   1 offers no checkpoint, because `attempts.py` reads none for an attempt that has a result at this
+   horizon.
 4. **Start at step 0**, in an empty attempt. If there is none, `claims` adds one.
 
 For example, an attempt of a user's model has 100 steps, a result at 100, and checkpoints at 50 and

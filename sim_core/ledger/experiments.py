@@ -242,7 +242,11 @@ class ExperimentTables(Database):
         self.write(replace_all)
 
     def mark_damage(self, damaged: Mapping[int, str], sound: Iterable[int] = ()) -> None:
-        """Record which attempts are damaged, and why. No experiment counts or reuses their results."""
+        """Record which attempts are damaged, and why. No experiment counts or reuses their results.
+
+        `damaged` has the reason for each attempt's id. The attempts in `sound` lose the mark, if they
+        have it.
+        """
         mark = "UPDATE run SET state = 'quarantined', error = ? WHERE id = ? AND state <> 'running'"
         lift = (
             "UPDATE run SET state = 'finished', error = NULL WHERE id = ? AND state = 'quarantined'"

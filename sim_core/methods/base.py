@@ -1,5 +1,9 @@
 """`Method`, the class that a kind of study implements.
 
+The kinds that exist have a folder each: `sweep/`, `sensitivity/`, `until/`, `search/` (`quorumlab
+optimise`) and `calibration/`. To see what one of them runs next, read that folder's `__init__.py` and
+`method.py`.
+
 A *round* is a list of points with their replicates. A method asks for rounds, and the engine simulates
 them and stores the results. The engine never asks which kind of study it is running. It calls:
 
@@ -39,6 +43,8 @@ This complete kind of study doubles a parameter until the queue is longer than 1
 
 Add `Kind(Doubling)` to `choice.KINDS`, and the study runs, resumes and appears in every output. `kind`
 lists the further parts that a kind of study may replace.
+
+`Method` is not public, because a public name must be kept for good.
 """
 
 from __future__ import annotations
@@ -100,6 +106,9 @@ class Method(ABC):
 
         The default is the safe one: every setting that decides a point's results. The engine itself
         compares the seed, the uncertain inputs, and the points that the user has given.
+
+        The identity is compared apart from the experiment's key, because released keys and generated
+        names must stay as they are.
         """
         config = self.config
         return flatten(result_relevant(config.model_part())) | {

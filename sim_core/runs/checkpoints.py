@@ -1,14 +1,14 @@
 """The format of checkpoints, and the files that hold them.
 
 A *checkpoint* is all that a run needs to go on after some step: in another process, after a kill,
-or when a later experiment asks for more steps. It is MessagePack, compressed with Zstandard up to 1
-GiB:
+or when a later experiment asks for more steps. It is MessagePack, compressed with Zstandard:
 
     {schema: 5, run_key: "5f14...", step: 50, head: HASH AFTER STEP 49, arrays: {NAME: ARRAY, ...}}
 
-The arrays are the model's state, as raw bytes with a type and a shape. Decoding them executes
-nothing, so the driver can safely read a checkpoint from anywhere. A user's model puts a pickle into
-one array. Only the model's process loads that, and only if the checkpoint has a signature (see
+`step` is the number of steps that are done. The ledger numbers steps from 0, so the last of these 50 is
+step 49. The arrays are the model's state, as raw bytes with a type and a shape. Decoding them executes
+nothing, so the driver can safely read a checkpoint from anywhere. A user's model puts a pickle into one
+array. Only the model's process loads that, and only if the checkpoint has a signature (see
 `signatures`). A state of over 4 MiB of such a model is not in the arrays, but in parts (see
 `large_states`).
 
@@ -26,8 +26,10 @@ The way of a checkpoint:
    (`ledger/checkpoint_rows.py`).
 6. To resume, the driver checks the SHA-256 (`CheckpointFolder.read`), the signature, and then the
    schema and the run key (`decode`). After any `CheckpointMismatch` it tries the checkpoint before,
-   and at last starts at step 0 (`tasks/execution/simulate_batch.py`). A bad checkpoint costs time,
-   and no result.
+   and at last starts at step 0 (`tasks/execution/simulate_batch.py`). Such a checkpoint costs time, and
+   no result. The same holds if a user's class cannot be restored from a sound file. But if a user's
+   program fails on the state that it has saved, the run fails with `ModelFailed`
+   (`user_models/run.py`).
 
 A file is named after its first run, that run's step, and the epoch of its claim
 (`ledger/claims.py`), as in `KEY-00000050-3.ckpt`. So a command that has lost a run cannot overwrite
@@ -75,7 +77,11 @@ COMPRESSED = zstandard.FRAME_HEADER
 COMPRESSION_LEVEL = 1
 """Higher levels take longer and save nothing, because what this level leaves of a state is noise."""
 MAX_COMPRESSED = 1 << 30
-"""Largest checkpoint that is compressed, in bytes. It limits the memory that a small file can ask for."""
+"""Largest checkpoint that is compressed, in bytes. It limits the memory that a small file can ask for.
+
+A larger checkpoint is stored as it is. The limit on the state of a user's model is another one, although
+it is 1 GiB too: `MAX_BYTES` in `user_models/model_process/checkpoints/state_file.py`.
+"""
 HEADERS = 1 << 14
 """Bytes of a checkpoint besides its arrays, at most."""
 ENCODER = msgspec.msgpack.Encoder()

@@ -1,4 +1,4 @@
-"""What it means that two runs are the same. Every comparison of two runs is made here.
+"""What it means that two runs are the same. The differences between two runs are found here.
 
 A caller describes each run as a `RunContent`, and `compare_contents` returns every `Difference`,
 together with the names of all that it has compared. These rules hold for every caller:
@@ -18,9 +18,12 @@ together with the names of all that it has compared. These rules hold for every 
 The four callers ask different questions, so they differ in what they pass:
 
 - `replay` asks whether a stored run can be had again exactly, so it has no tolerance. It passes the
-  head, which covers every step, the results and the tables.
+  head, the results and the tables. The head covers every step, but not the tables.
 - `reproduce` runs on another machine, perhaps with other libraries, so it accepts one part in a
   million. It passes results, series and tables, because a head cannot tell the size of a difference.
+  The built-in model has no series, so its head is passed in their place. `verdict_of` in
+  `flows/archive/repeating.py` calls a run equal within rounding if only its head differs, and says that
+  the steps may differ by more.
 - `benchmark --against` asks whether an edit has changed anything at all. It passes everything, and
   its tolerance only adds the hint that the cause may be rounding.
 - The check of the seed repeats a run on the same machine, so it has no tolerance. It passes the

@@ -10,7 +10,8 @@ It is created on first use.
 
        HMAC-SHA256(key, "RUN KEY:STEP:" + checkpoint)
 
-   For a large checkpoint, `+` and the SHA-256 of its parts follow the run key.
+   A large state lies in parts outside the checkpoint (`large_states`). The signed text then begins
+   with "RUN KEY+SHA-256 OF THE PARTS:STEP:", so that the signature covers the parts too.
 2. Before it sends a checkpoint to a worker, the driver checks and removes those bytes (`verified`).
 
 Only the driver signs and verifies, so the nodes of a cluster need no key. The run key and the step

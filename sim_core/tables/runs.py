@@ -176,7 +176,7 @@ def _with_outcomes(
             for run, row in zip(runs, rows, strict=True)
         ]
 
-    return with_outcomes(runs, evaluate, open_metrics=runs[0].meanings.named)
+    return with_outcomes(runs, evaluate, named_by_us=runs[0].meanings.named)
 
 
 def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:

@@ -8,13 +8,18 @@ The package's docstring has the whole way. quorumlab calls these methods in this
 3. `prepare`, before the first run. It stores the version in the workspace.
 4. `start`, in a worker, for each run.
 
-`identity` decides what makes two runs the same: all settings except `NOT_IN_KEYS`. The model's files
-count through the code hash, and not through their paths, so a project can move. Most of the method's
-conditions leave out a setting that has the value which earlier releases implied. Without them, each
-new setting would change the keys of all stored runs, and no run would be reused.
+`identity` decides what makes two runs the same: the settings outside `NOT_IN_KEYS`, and two parts of
+those inside it, which are the `corrections` of the binding and `hydra.job.env_set`. The model's files
+count through the code hash, and not through their paths, so a project can move. A setting that is newer
+than some stored runs enters the key only if it asks for something else than those runs did. For
+example, `stop_when="not running"` is left out, because runs ended in that way before the setting
+existed. Otherwise each new setting would change all keys, and no stored run would be reused.
+`collect.every` is in the key, because adding rows to a stored run would change a finished result.
 
-The number of steps is in the key only if a longer run may begin otherwise than a shorter one. A class
-that is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200.
+The number of steps is in the key if a longer run may begin otherwise than a shorter one. A class that
+is stepped never learns how many steps it will take, so its run of 100 steps can be extended to 200. The
+exception is a class whose stored runs of an earlier release have that number in their keys: it stays
+there, so that they are found (`_is_extendable`).
 
 The other capabilities come from mixins, such as `ExternalBranching` in `branching.py`.
 """
@@ -214,7 +219,8 @@ class External(
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of a step's values, without the undefined ones.
 
-        Which gaps are stored depends on where the checkpoints fall, and that depends on the clock.
+        Whether a missing value is stored as NaN or not at all depends on where the checkpoints fall,
+        and that depends on the clock. The head of a run must not depend on either.
         """
         if UNDEFINED[-1] not in records or UNDEFINED not in records:  # one byte is found faster
             return digest_records(kind, n, records)
@@ -230,18 +236,20 @@ class External(
         """Return the settings without file paths. Include the horizon if runs cannot be extended."""
         identity = dump_for_key(settings, include=IN_KEYS)
         del identity["simulation"]["steps"]
-        if settings.stop_when == "not running":  # as in all releases
+        if settings.stop_when == "not running":  # what ended runs before this setting existed
             del identity["stop_when"]
+        # Settings that only repeat the guessed seeds must give the same keys as the guess.
         if settings.binding is not None and settings.binding.confirmed:
             identity["seed_parameter"] = None
             del identity["further_seeds"]
         if settings.binding is not None and settings.binding.corrections:
             identity["corrections"] = list(settings.binding.corrections)
-            if "libraries" in settings.binding.corrections:  # see `why_outdated`
+            # With this entry, `why_outdated` (`provenance.py`) can tell the user why the keys are new.
+            if "libraries" in settings.binding.corrections:
                 identity["indirect_libraries"] = True
         if settings.isolation != "none":  # a fork and an interpreter give the same results
             del identity["isolation"]
-        if settings.seeding != "separate":  # the keys of earlier releases
+        if settings.seeding != "separate":  # earlier releases had no such setting
             del identity["seeding"]
         env_set = settings.hydra.job.env_set
         if env_set:
@@ -321,7 +329,7 @@ def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
 
 
 def _with_todays_reading(values: dict[str, Any]) -> dict[str, Any]:
-    """Return stored values, with a new binding if an earlier release was wrong to read again."""
+    """Return stored values, with a new binding if an earlier release guessed `read_again` wrongly."""
     stored = Binding.model_validate(values["binding"])
     if not (stored.trial and stored.trial.is_outdated and "read_again" in stored.guessed):
         return values

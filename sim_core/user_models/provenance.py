@@ -64,17 +64,23 @@ class ExternalProvenance(Provenance):
         return has_only_added_files(workspace, old, new)
 
     def can_reuse(self, settings: Stored, details: Stored) -> bool:
-        """Return whether the result's run has used only what the settings' version has too.
+        """Return whether a stored run would find the same files in the version that the settings name.
 
-        Versions share run keys until a run uses a file in which they differ. A later run may be the first.
+        Several versions can have one code hash, and so the same run keys (`reuse.py`). After this
+        experiment has chosen its code hash, another one may store a run that has read a file in which
+        the two versions differ. That run has the right key, but its result does not hold here.
         """
         used = details.get("used")
-        if not used:  # it ran with the very files that its key hashes
+        if not used:  # a run from before 0.3.0 had exactly the files of its code hash
             return True
         return _agrees(Path(settings["workspace"]), settings["frozen"], json.dumps(used))
 
     def can_share(self, settings: Any, details: Stored, folder: Path) -> bool:
-        """Return whether the result has its tables and today's inputs, and was read as it is today."""
+        """Return whether an experiment may take a stored result that it does not have yet.
+
+        The result's tables must be whole, its inputs beyond the version must be unchanged, and no
+        earlier release may have misread its output (`misread.py`).
+        """
         if lost_tables(folder, details) or may_be_misread(settings, details, folder):
             return False
         if not details.get("inputs"):
@@ -103,6 +109,8 @@ class ExternalProvenance(Provenance):
         """Say that a run is cut off only if the point has the default number of steps.
 
         Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out.
+
+        This is decided when results are read, because experiments with different settings share runs.
         """
         if "uses_no_randomness" not in details and "is_cut_off" not in details:
             return details  # many runs may share them
@@ -114,7 +122,7 @@ class ExternalProvenance(Provenance):
         return found
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
-        """Warn of a way of its own to run that no run has tried, and of the seeds of earlier releases."""
+        """Warn if no run has tried the class's own `run()`, and if an earlier release gave equal seeds."""
         is_tried = any("own_way" in each for each in details)
         binding, found = config.get("binding") or {}, []
         if binding.get("if_untried") and not is_tried:

@@ -49,13 +49,16 @@ class Saved:
     """The model's part, in Base64. Only the model's process looks into it."""
     results: dict[str, float] = field(default_factory=dict)
     inputs: dict[str, str] = field(default_factory=dict)
-    """The run's manifest so far."""
+    """The hashes of the inputs beyond the version that the run has needed so far (`versions/manifest.py`)."""
     used: Values = field(default_factory=dict)
     """The record of what the run has used of its version so far."""
     appended: dict[str, int] = field(default_factory=dict)
-    """The size of each file that the run appends to, as far as it is delivered at a shorter horizon."""
+    """For each file that the run appends to, its size when a shorter result of the run was delivered.
+
+    An extended run delivers only what it has appended since.
+    """
     beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
-    """The size and hash of what the run has found in each file that it appends to."""
+    """For each file that the run appends to, the size and hash of the content that it had before."""
     first_responses: list[Values] = field(default_factory=list)
     """The first steps, for the check of the seed, if that check is still to come."""
     verdict: Details = field(default_factory=Details)
@@ -63,7 +66,7 @@ class Saved:
     why_started_over: str = ""
     """Why an earlier checkpoint of the run has failed."""
     parts: Parts | None = None
-    """The rest of the model's part, if that is large."""
+    """The model's pickled state, if it is too large for `state` (`runs/large_states.py`)."""
     may_branch: bool = False
     """Whether other runs may start from this checkpoint; see `SharedWarmUp.may_branch`."""
     is_borrowed: bool = False
@@ -71,11 +74,14 @@ class Saved:
     seconds: float = 0.0
     """How long the run's steps have taken."""
     opening: list[Values] = field(default_factory=list)
-    """The metrics of the first steps. The check of a run that starts here may repeat only these."""
+    """The metrics of the first steps, for runs that take this checkpoint as their warm-up.
+
+    If the warm-up is long, the check of such a run's seed repeats only these steps.
+    """
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:
-        """Read what `arrays` has returned."""
+        """Rebuild a `Saved` from the arrays that the method `arrays` has made of one."""
         state = base64.b64encode(arrays["state"].tobytes()).decode()
         parts = arrays.parts if isinstance(arrays, LargeState) else None
         return cls(state=state, parts=parts, **json.loads(arrays["run"].tobytes()))
@@ -130,7 +136,10 @@ def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
 def prove(
     loaded: LoadedModel, settings: ExternalSettings, request: Request, poll: Callable[[], None]
 ) -> None:
-    """Resume a version's first checkpoint in a fresh process. A failure sets `cannot_resume`."""
+    """Resume a checkpoint in a fresh process, once for each code hash. A failure sets `cannot_resume`.
+
+    `ExternalRun._save` (`run.py`) decides when the proof is due. It asks for none for a program.
+    """
     version = loaded.checkout.version
     proof = loaded.store.folder / "resumable" / version.code
     if loaded.is_proved or proof.exists():

@@ -5,13 +5,16 @@ settings, the seed and a *code hash* (stored as `code`), which stands for the pr
 files would be wrong in two ways. A new `plot.py` would discard every run, and a change of a file outside
 the project would discard none. But what a run uses is known only after the run, and its key is needed
 before. So each run stores a record of what it has used (`versions/use.py`), and the driver reads these
-records to choose the code hash, once, before it plans the runs. A run whose files Python could not see,
-such as that of an R script, counts as using every file. The choice has four steps:
+records to choose the code hash, once, before it plans the runs. A run whose files Python could not see
+is *unobserved*, and counts as using every file of its version. That holds for an R script, and also for
+Python that connects to `sqlite3` or calls an unknown compiled library
+(`model_process/startup/_quorumlab_use.py` decides). The choice has four steps:
 
 1. An experiment that exists keeps its code hash, as long as today's files would give its runs the same.
-2. Otherwise the driver hashes the version's files and libraries. If that hash is *spoilt*, because its
-   stored runs do not hold for today's files, the driver hashes it again together with the reason. It
-   repeats this until it reaches a hash that is not spoilt. These hashes form a *chain*.
+2. Otherwise the driver hashes the version's files and libraries. That hash is *spoilt* if one of its
+   stored runs does not hold for today's files, or if an earlier `fresh=true` has replaced it. The
+   driver then hashes it again together with the reason. It repeats this until it reaches a hash that is
+   not spoilt. These hashes form a *chain*.
 3. If the program has no runs under that hash, the driver borrows the code hash of an earlier version,
    provided that every run of that hash has used only what is still the same.
 4. `fresh=true` goes on along the chain, to a hash that has no runs.
@@ -28,15 +31,20 @@ In this example, `model.py` reads `/shared/prices.csv`, and `a.txt` or `b.txt` a
     undo that, run a        B                       B holds again, and a is reused.
     run a with fresh=true   hash(B, "fresh")        a is simulated. Later commands reuse this new run.
 
-The chain is computed, and not counted or stored, so the same files lead back to the same runs. Nothing is
-deleted: a spoilt hash keeps its runs for the experiments that have them.
+The ledger has no list of the chain's hashes. Each command computes them anew, from today's files and
+the records of the stored runs. So undoing an edit can lead back to earlier runs, as in row 6. It does
+not in row 3, where a single run that has read the edited file spoils the hash for all points. That is
+the price of one code hash for all points, which keeps a run's key a function of its settings. Nothing
+is deleted: a spoilt hash keeps its runs for the experiments that have them.
 
 The choice is made for all runs together, and another command may add a run right after it. So each result
 is tested once more when an experiment takes it (`can_reuse` and `can_share` in `provenance.py`), and so is
-each checkpoint (`resuming.has_same_inputs`). No record shows a change in an environment variable, a
-database server or a URL. That is what `fresh=true` is for.
+each checkpoint (`resuming.has_same_inputs`). No record shows a change in an environment variable, at a
+URL, or in the data of a server such as PostgreSQL. That is what `fresh=true` is for. A SQLite database
+is different, because it is a file, whose changes are seen.
 
-The last three functions look up what earlier experiments with the chosen code hash have stored.
+`horizons_in_keys`, `stored_trials` and `stored_corrections` look up what earlier experiments with the
+chosen code hash have stored.
 """
 
 from __future__ import annotations
@@ -145,7 +153,8 @@ class _Chooser:
     def _successor(self, code_hash: str, *, fresh: bool) -> _Choice | None:
         """Return the hash that replaces a spoilt one, or None if this one can be used.
 
-        Stored run keys contain these hashes. With another order or another text, no command finds them.
+        Stored run keys contain the hashes that this method computes. Do not change the order of its tests
+        or what it hashes: commands would compute other hashes, and would no longer find the stored runs.
         """
         renewed = content_hash([code_hash, "fresh"])
         # An earlier `fresh=true` has said that the runs of this hash are out of date.
@@ -157,7 +166,7 @@ class _Chooser:
         changed = changed_inputs(self.ledger, code_hash, self.today.version.start)
         if changed:
             return _Choice(content_hash([code_hash, changed]), changed)
-        # Versions have shared this hash, and a run of another one has used a file that differs today.
+        # Another version has borrowed this hash, and one of its runs has used a file that differs today.
         if used_in_version(self.ledger, code_hash, self.program).contradicts(self.today):
             return _Choice(content_hash([code_hash, self.today.hash]), {})
         if fresh:
@@ -168,7 +177,8 @@ class _Chooser:
         """Return the latest code hash of another version whose runs hold for today's files.
 
         A hash whose runs agree with today's version can still be spoilt, by a changed input or by
-        `fresh=true`, so its chain is followed too. An end that has runs is preferred to one without.
+        `fresh=true`. So the candidate is the last hash of its chain. A candidate that has runs is
+        preferred, because they can be reused.
         """
         without_runs = None
         for earlier in likely_code_hashes(self.ledger, self.today, self.program):
@@ -177,7 +187,8 @@ class _Chooser:
             end = self.end_of_chain(earlier)
             if not has_runs(self.ledger, end.code_hash, self.program):
                 without_runs = without_runs or end
-            # A chain may end at runs without a record. Those hold only for their own version.
+            # The runs at the end of the chain may be from before 0.3.0, and have no record of their files.
+            # Such runs spoil no hash, but nothing shows that they hold for another version.
             elif end.code_hash == earlier or self._all_runs_agree(end.code_hash):
                 return end
         return without_runs
@@ -187,9 +198,11 @@ class _Chooser:
 
 
 def horizons_in_keys(version: Version, program: str) -> set[int]:
-    """Return the horizons at which a class's stored runs have their steps in their keys.
+    """Return the numbers of steps that are part of the keys of a class's stored runs.
 
-    Releases before 0.4.0 kept the runs of a class that ignores its seed apart in this way.
+    Today, the key of a stepped class leaves out the number of steps, so that its runs can be extended.
+    Releases before 0.4.0 included that number if the class ignored its seed. `model._is_extendable`
+    includes it again for these numbers, so that those runs are still found.
     """
     return {
         point["simulation"]["steps"]
@@ -209,7 +222,10 @@ def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:
 
 
 def stored_corrections(version: Version, program: str, experiment: str) -> list[str] | None:
-    """Return the corrections in an experiment's binding. None unless it has this code hash and model."""
+    """Return the corrections in the binding of a stored experiment.
+
+    Return None if no experiment of that name has this code hash and this model.
+    """
     for each in _experiments_of(version):
         if each.name == experiment and name_of(each.config["program"]) == program:
             return list((each.config.get("binding") or {}).get("corrections", ()))

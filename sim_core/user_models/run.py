@@ -5,7 +5,8 @@ outside like that, since it may be one function or a command. So `ExternalRun` s
 whole run, and each `advance` reads the responses up to the next checkpoint, or to the end.
 
 1. `__init__` gets the model's process (`pool.py`), and drops a checkpoint whose files have changed.
-2. `_from` asks the process to resume from the checkpoint. If that fails, the run starts over.
+2. `_from` asks the process to resume from the checkpoint. If a class cannot be restored, the run starts
+   over. If a program fails on its own saved state, the run fails with `ModelFailed`.
 3. `_save` wraps each new checkpoint with what the worker knows of the run (`resuming.py`).
 4. `_finish` collects the run's files (`outputs.py`) and warnings into its `Details`. If this is the one
    run that is checked, it is then repeated (`trials/check.py`).
@@ -16,6 +17,9 @@ of `advance` return at the steps 50 and 100, and the third returns the results. 
 
 If a run has started over, the ledger may already have some of its steps. `Progress.has_started_over` tells
 the engine so.
+
+Only the last `Progress` has results, and those at checkpoints have none, because reading final values
+can change a model.
 """
 
 from __future__ import annotations
@@ -65,9 +69,13 @@ from quorumlab.sim_core.user_models.trials.check import Check
 from quorumlab.sim_core.versions.manifest import Opened
 
 PROGRAM_EVERY = 50
-"""Default steps between the checkpoints of a program, which cannot time them."""
+"""Default steps between the checkpoints of a program. Only Python models choose them by the clock."""
 PROOF_SHARE = 0.02
-"""Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
+"""Share of a run's time so far that trying a default checkpoint in a fresh process may take.
+
+The proof can wait that long, because it only warns early: every resumed run checks itself. It is costly,
+since importing Mesa takes seconds.
+"""
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
 REPEATED_WARM_UP_SECONDS = 10.0
@@ -141,10 +149,12 @@ class ExternalRun(SeparateProcess):
         self._responses = self._run()
 
     def _new_check(self) -> Check | None:
-        """Return the check, if this is the run to be repeated.
+        """Return the check of the seed, if this is the run to be repeated (`trials/check.py`).
 
-        The script of a follower simulates the warm-up itself, and so also shows whether the saved one
-        was complete. If that would take long, it repeats only the first steps, as for any long run.
+        The check repeats a run with a plain script that does not use quorumlab. A *follower* is a run
+        that starts from the saved warm-up of another run. Its script simulates the warm-up too, and so
+        also shows whether the saved state was complete. If the warm-up is long, the script repeats only
+        the first steps, as for any long run.
         """
         saved, is_chosen = self._saved, self._options.is_checked
         earlier = saved.first_responses
@@ -377,7 +387,8 @@ class ExternalRun(SeparateProcess):
             self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
         warnings += map(from_stored, details.get("warnings", ()))
-        # The checkpoint of an earlier release has the sentence of a warning that may come again.
+        # Checkpoints of earlier releases hold warnings as plain text, and the resumed run may give the
+        # same warning again as a `Doubt`. So warnings are compared by their text.
         distinct = {str(each): each for each in warnings}.values()
         stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
         return details | {"warnings": stored} if stored else details, collected

@@ -5,8 +5,11 @@ become names in the project, such as `rate.csv`, so that the record holds in eve
 project are dropped, because `versions/manifest.py` deals with them. Two things are added: the files whose
 access times show that something has read them, and what a resumed run had used before its checkpoint.
 
-Here it is also decided that a run is *unobserved*, and so depends on its whole version: when the process
-has noted code that opens files unseen, or has started a Python that did not report back.
+Here it is also decided that a run is *unobserved*, and so depends on its whole version: when the
+process has noted code that opens files unseen, when it has started a Python that did not report back,
+or when the model imports PyArrow. `model_process/startup/_quorumlab_use.py` decides which code is
+unseen: other programs, unknown compiled libraries, and `sqlite3`, since SQLite opens its files in C. So
+a model that calls `sqlite3.connect` is simulated again after any file of its version has changed.
 """
 
 from __future__ import annotations

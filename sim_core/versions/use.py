@@ -18,11 +18,16 @@ not the files that were read: a result also depends on what the run did not find
 describes these files, so they are compared with the disk.
 
 A record can say less. If a run has started code whose files Python cannot see, such as a shell script,
-the run is *unobserved*: its record has only `all`, and any change of the version counts. Results from
-before 0.3.0 have no `used` at all. They get an empty record, which neither agrees with a version nor
-contradicts one.
+`sqlite3` or an unknown compiled library, the run is *unobserved*: its record has only `all`, and any
+change of the version counts. Results from before 0.3.0 have no `used` at all. They get an empty record,
+which neither agrees with a version nor contradicts one.
 
+`user_models/model_process/startup/_quorumlab_use.py` decides which code Python cannot see.
 `user_models/usage.py` makes a record, and `user_models/stored_use.py` reads records from the ledger.
+
+Each result has a record of its own, of a few hundred bytes. One shared list would have to travel with
+every checkpoint, Ray node, shared ledger and archive, and losing it would cost the results. Released
+records have one hash over all that a run used, so they cannot be converted to a hash for each path.
 """
 
 from __future__ import annotations
@@ -103,8 +108,8 @@ class UsedFiles:
     def contradicts(self, contents: Contents) -> bool:
         """Return whether a run has used, or may have used, something that differs in this version.
 
-        A run without a record contradicts nothing. Its release has reused runs only for equal files, so
-        it was made with the very files from which its code hash was computed.
+        A run from before 0.3.0 has no record, and contradicts nothing. Those releases never borrowed a
+        code hash, so the run was made with exactly the files that its code hash stands for.
         """
         return any(record and not contents.agrees_with(record) for record in self.records)
 

@@ -1,9 +1,16 @@
 """Give up an experiment whose first runs all fail with the same error.
 
 A mistake in the model would otherwise fail each of 10,000 runs. If the first batch has only
-failures with the same first line, all but the first replicates of each point are held back. As soon
-as any run succeeds, or fails in another way, they return to the schedule. Otherwise they stay
-planned, and a second command tries them all.
+failures with the same first line, all but the first replicates of each point are taken out of the
+schedule. As soon as any run succeeds, or fails in another way, they return to the schedule. Otherwise
+they stay planned.
+
+`simulate` in `tasks/simulate.py` switches this on for a round, under two conditions:
+
+- No run of the round has begun or has a result. So a second command tries all runs. If it gave up too,
+  the same first runs would fail again, and the user could never reach the others.
+- The study does not choose its own values (`Traits.explores`). A search or a calibration expects the
+  model to fail at some values, so failures at its first points say nothing about later ones.
 """
 
 from __future__ import annotations

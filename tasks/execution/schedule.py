@@ -22,8 +22,9 @@ and memory (see `room`).
 The runs of a point are taken from their sequence only when they are next in line. A plan makes each
 run at that moment, so the runs that wait take no memory.
 
-A run that can start from the warm-up of another is held back until that is stored: see
-`runs/warm_ups.py`.
+A run that can start from the warm-up of another waits until that warm-up is stored
+(`runs/warm_ups.py`). The schedule itself never gives up a run. If all first runs fail,
+`early_failure.py` removes the others from it.
 """
 
 from __future__ import annotations

@@ -64,13 +64,14 @@ def check_expectations(
     runs: Sequence[Run],
     expectations: Sequence[OwnExpectation],
     *,
-    damaged: Collection[str] = (),
+    breaking_rules: Collection[str] = (),
     are_all: bool = True,
 ) -> ValidationReport:
     """Return the report on the user's expectations, with a suite for each table.
 
-    Of the runs whose keys are in `damaged`, only the metrics are read. Unless these `are_all` runs,
-    a table or column that none has may still come, and its checks are left for then.
+    `breaking_rules` has the keys of runs that break a rule of the ledger. Only their metrics are read.
+    If `are_all` is false, more runs will follow. A table or column that no run has yet may then still
+    come, so its checks are skipped.
 
     Raises:
         ConfigurationError: see `own_expectations`.
@@ -84,7 +85,7 @@ def check_expectations(
     from quorumlab.tasks.validation.tables import table_names
 
     checks = list(map(Check, expectations, own_expectations(expectations)))
-    tables, sound = table_names(runs), [run for run in runs if run.run_key not in damaged]
+    tables, sound = table_names(runs), [run for run in runs if run.run_key not in breaking_rules]
     for table in dict.fromkeys(each.table for each in expectations):
         own = [check for check in checks if check.own.table == table]
         if not _are_known(own[0].own, "table", [table], tables, must_be=are_all):

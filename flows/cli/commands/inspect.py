@@ -286,7 +286,7 @@ def _validate_again(
         )
         try:
             report += check_expectations(
-                ledger, runs, own, damaged={f.run_id for f in report.failed}
+                ledger, runs, own, breaking_rules={f.run_id for f in report.failed}
             )
         except (ConfigurationError, ValidationFailed, WorkspaceError) as error:
             problems.append(f"{name}: your expectations cannot be checked: {error}")

@@ -116,10 +116,12 @@ def run_job(job: Job) -> None:
 
 def _use_the_time(job: Job, reporter: _Reporter) -> bool:
     """Return whether the job needs another allocation."""
-    warnings, stop = [], signal.getsignal(signal.SIGTERM)
+    is_time_up = False
+    stop = signal.getsignal(signal.SIGTERM)
 
     def at_the_limit(number: int, frame: FrameType | None) -> None:
-        warnings.append(number)
+        nonlocal is_time_up
+        is_time_up = True
         assert callable(stop)
         stop(number, frame)
 
@@ -134,8 +136,10 @@ def _use_the_time(job: Job, reporter: _Reporter) -> bool:
         except (KeyboardInterrupt, Interrupted, ServiceLost) as error:
             if reporter.record.has_results:
                 return False
-            if not warnings and not (isinstance(error, ServiceLost) and _has_advanced(reporter)):
+            may_go_on = is_time_up or (isinstance(error, ServiceLost) and _has_advanced(reporter))
+            if not may_go_on:
                 raise
+            # A job that has only waited for another host to free the workspace gets another try.
             if has_workspace and not _has_advanced(reporter):
                 raise RunFailed(
                     f"the time was up before this job stored anything. {MORE_TIME}"

@@ -6,7 +6,9 @@ the author's source code. *Repeating* asks whether the model gives those results
 1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. A folder
    that has this archive already is used again, and files that were changed in it are named.
 2. `_faults` recomputes the key and the hash chain of every run, and compares `runs.parquet`, from which
-   readers take the numbers, with the ledger. With a fault or with `--no-run`, the command ends here.
+   readers take the numbers, with the ledger. It compares only the ids of the runs and the numeric
+   columns that both have. An experiment without that file passes. With a fault or with `--no-run`, the
+   command ends here.
 3. It lists what it will execute, and asks for consent. The list comes from the ledger, because the
    README and the visible files need not be what runs.
 4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded libraries.

@@ -3,14 +3,21 @@
 `detected` decides in this order:
 
 1. The kind (`_way_of`). A function, a script or a command with braces shows it by its form. A command
-   without braces is started once, to see whether it answers a request in JSON. A class is stepped if it
-   has its own `step()` and shows where a step's values are: it is a Mesa model, or has `metrics()` or
-   a collector. Otherwise a method such as `run()` is called, if the class has one.
+   without braces is started once, to see whether it answers a request in JSON. For a class, a method
+   that the user names wins, as in `shop.py:Shop.run`. Otherwise the class is stepped if it has its own
+   `step()` and shows where a step's values are: it is a Mesa model, or has `metrics()` or a collector.
+   If it does not, a method such as `run()` is called (`RUN_METHODS` in
+   `model_process/calling/facts.py`). A class that has no such method is stepped after all.
 2. The parameters that take seeds (`seeds.py`).
 3. The number of steps (`_steps`), and which generators need seeds of their own (`_seeding`).
 4. For a class that is stepped, what ends a run and when its values are read (`_of_steps`).
 
-The last needs the trial of the model, because the source does not tell two things:
+In doubt, `run()` is preferred to `step()`. It may do more than call `step()`, such as a warm-up or a final
+sum, so only `run()` is sure to give what the model gives by hand. Stepping is worth that risk where a class
+reports each step, because it gives series and checkpoints. `trials/check.py` then tries `run()` as well,
+and warns if the numbers differ.
+
+Step 4 needs the trial of the model, because the source does not tell two things:
 
 - `running` ends a run only if it is a boolean. In a model of a factory it may count the machines at work.
 - Many Mesa models collect at the start of `step()`. Their table then lags one step behind, and never
@@ -125,6 +132,8 @@ def with_dictionaries(
     Releases up to 0.5.0 left them out. So reading them changes the keys of runs, and is switched on
     only if a trial finds some. An experiment that has begun without them goes on without them,
     because its runs must all have the same metrics.
+
+    `External.complete` (`model.py`) calls this after `detected`.
     """
     from quorumlab.sim_core.user_models.reuse import (
         stored_corrections,  # workers need no database
@@ -189,6 +198,7 @@ def _way_of(
         description["is_mesa"] or description["has_metrics"] or description["has_collector"]
     )
     is_stepped = description["has_own_step"] and reports_steps
+    # `run()` may do more than call `step()`, so it is preferred unless the class reports each step.
     method = description["named_method"] or ("step" if is_stepped or run is None else run)
     return ("steps", "", None) if method == "step" else ("method", method, None)
 

@@ -7,14 +7,17 @@ the run starts over if the check fails. A model that cannot be saved or restored
 time, but not its results.
 
 This package saves a Python model with `step()`. A function, script or shell command has no moment
-at which it could be saved, and starts over. A program that speaks JSON lines saves itself, and only
-its bytes are passed on (`../program_lines.py`).
+at which it could be saved, and starts over. A program that speaks JSON lines can save itself, and only
+its bytes are passed on (`../program_lines.py`). It is asked to only with `checkpoints=true`, by default
+every 50 steps (`_can_save` and `PROGRAM_EVERY` in `user_models/run.py`).
 
 Terms
 -----
 
 - A *snapshot* is the pickled state of a run after some step.
-- The *evidence* of a step is a hash of its metrics and of the states of the random generators.
+- The *evidence* of a step is a hash of its metrics, and of the states of the global random generators
+  and of those that are direct attributes of the model. A generator inside an agent is not covered. (The
+  class `Evidence` in `model_interface/` is something else: what a failed run has left.)
 - The *checkpoint* of a step is a snapshot from up to three steps earlier, with the evidence of the
   steps since. The run takes those steps anyway, so the evidence costs no further simulation.
 - An *obstacle* is something that a snapshot cannot hold.
@@ -23,10 +26,12 @@ When a checkpoint is taken
 --------------------------
 
 `snapshots.Schedule` decides. By default, the first snapshot is taken after 10 seconds. Later ones
-follow at least 10 seconds apart, and so rarely that they take at most 1 % of the time. A run that
-has lasted that long also gets a checkpoint of its last step, and a short run gets none. With
-`checkpoint.every=50`, there is one every 50 steps and one of the last step. A run with an
-intervention also takes one at the end of its warm-up. `checkpoints=false` switches all of them off.
+follow at least 10 seconds apart, and so rarely that they take at most 1 % of the time. A run that has
+lasted that long also gets a checkpoint at its horizon, which is `simulation.steps`. A short run gets
+none there, and neither does a model that stops earlier by itself. With `checkpoint.every=50`, there is
+one every 50 steps and one at the horizon. A run with an intervention also takes one at the end of its
+warm-up. By default, that one is dropped if saving and loading take longer than the warm-up.
+`checkpoints=false` switches all of them off.
 
 What a snapshot holds
 ---------------------
@@ -58,10 +63,9 @@ Where a checkpoint goes
 1. The model's process sends it as a response, or as a file if it has over 4 MiB (`state_file`).
 2. In quorumlab, the snapshot stays bytes. `user_models/resuming.py` adds what quorumlab knows about
    the run, such as the hashes of the files that the run has read. That module also *proves* the
-   first checkpoint of each version of the project, by resuming it in a fresh process. If the proof
-   fails, the worker keeps no more checkpoints of this model, and the user is warned now and not
-   only after a kill. With the default schedule, the proof waits until it costs under 2 % of the
-   run's time so far.
+   first checkpoint of each code hash, by resuming it in a fresh process. If the proof fails, the worker
+   keeps no more checkpoints of this model, and the user is warned now and not only after a kill. With
+   the default schedule, the proof waits until it costs under 2 % of the run's time so far.
 3. `sim_core/runs/checkpoints.py` packs it and writes it to a file, whose SHA-256 the ledger keeps.
    Loading a pickle executes code, so the checkpoint is signed with the user's key, which is outside
    the workspace (`sim_core/runs/signatures.py`). One that lacks this signature is never loaded.
@@ -80,9 +84,11 @@ How a run is restored and checked
 The check cannot see lost state that has no effect in those steps, such as a counter inside a
 library that matters only later.
 
-For example, with `checkpoint.every=50` the snapshot is taken after step 47, and the checkpoint is
-sent after step 50 with the evidence of steps 48, 49 and 50. The command is killed in step 70. The
-next command restores step 47, repeats three steps, finds the same evidence, and goes on at step 51.
+In this package, steps are counted from 1, so "after step 50" means that 50 steps are done. The ledger
+numbers the same steps from 0 to 49. For example, with `checkpoint.every=50` the snapshot is taken after
+step 47, and the checkpoint is sent after step 50 with the evidence of steps 48, 49 and 50. The command
+is killed in step 70. The next command restores step 47, repeats three steps, finds the same evidence,
+and goes on at step 51.
 
 The checkpoints of earlier releases must still load. Their pickles name modules, classes, functions
 and attributes of this package: read `pickling` before you rename one.

@@ -315,7 +315,10 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
 
 
 def _release_model(stepper: Stepper) -> None:
-    """Free the new model's memory for the saved one, which replaces it and Mesa's counter for it."""
+    """Free the memory of the newly constructed model, before the saved model is loaded in its place.
+
+    Mesa keeps a counter of agent ids for each model, which would keep the new model alive.
+    """
     counters_of_mesa().clear()
     stepper.model = stepper.simulator = None
     gc.collect()
@@ -349,7 +352,7 @@ def _restore(stepper: Stepper, state: Values) -> None:
 
 
 def _cause(stepper: Stepper, state: Values, module: str) -> str:
-    """Return the rest of the sentence that says that a restored run takes other steps."""
+    """Return the likely cause and its remedy, to follow the words "a restored run takes other steps"."""
     sets = sets_by_address(_roots(stepper, state.get("variables", {})), own_modules(module))
     if sets:
         return (
@@ -374,9 +377,10 @@ def _saves_itself(model: Any) -> bool:
 
 
 def _evidence(model: Any, metrics: Values) -> str:
-    """Return a hash of a step's metrics and of the states of the generators.
+    """Return a hash of a step's metrics, the global generators and the model's own generators.
 
-    A run that has gone astray often draws differently before its metrics differ.
+    A wrongly restored run often draws other random numbers before its metrics differ. Only generators that
+    are direct attributes of the model are found.
     """
     held = list(getattr(model, "__dict__", {}).values())
     states = [repr(each.getstate()) for each in held if type(each) is random.Random]

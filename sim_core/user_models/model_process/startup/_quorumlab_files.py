@@ -55,6 +55,7 @@ FOREIGN = (
 PATH_MODULES = ("os", "genericpath", "glob", "pathlib")
 STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
+"""Events after which C code can open files without Python. They make a run unobserved."""
 NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
 NEEDS_A_TREE = ("os.link", "os.rmdir")
 EVENTS = frozenset(
