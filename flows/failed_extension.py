@@ -11,6 +11,9 @@ keep the earlier state (`sim_core.ledger.extensions`). There are three ways back
 - The user runs the earlier command again, which `tasks.history.name_use` recognises.
 
 `way_back` words the advice that leads to the last two.
+
+Only an extension that loses results is set aside. One failure among many further replicates should not
+hide the rest.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Restore the tables that an experiment's runs have lost. Their hashes prove that they are the same."""
+"""Restore the tables that an experiment's runs have lost. Their hashes prove that they are the same.
+
+They are restored in place. A new attempt would change the times of a finished experiment, and also its
+results if the model ignores its seed. `flows/experiment.py` calls this.
+"""
 
 from __future__ import annotations
 

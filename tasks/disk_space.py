@@ -1,4 +1,7 @@
-"""Say how large the tables of runs will be, and refuse what the disk cannot hold."""
+"""Say how large the tables of runs will be, and refuse what the disk cannot hold.
+
+`tasks/register.py` asks this for a model whose runs may have tables.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The stage `plan`: from a configuration and its points to runs."""
+"""The stage `plan`: from a configuration and its points to runs.
+
+A command plans before its flow starts (`flows/launch.py`), so that mistakes show before Prefect starts.
+The flow's task `plan` then only hands that plan on. The task stays because programs look for it by its
+name.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""What the stages of an experiment work with: ledger, clock, log and progress display."""
+"""What the stages of an experiment work with: ledger, clock, log and progress display.
+
+Nearly every stage needs all of these, so each gets one immutable `Session`. A stage returns what it
+finds out, and never stores it in the session.
+"""
 
 from __future__ import annotations
 
@@ -101,7 +105,7 @@ class Session:
     presence: Presence
     as_submitted: Mapping[str, Any] = field(default_factory=dict)
     """Sections of the user's settings that a SLURM job has adapted to its nodes. The ledger keeps
-    the user's, for later commands."""
+    the user's, such as `executor=slurm`. Otherwise `resume` would fill the login host with workers."""
 
     @property
     def folder(self) -> Path:

@@ -243,7 +243,10 @@ class ProjectFiles:
                     copy.write_text(self.paths.removed(content.decode(errors="replace")), "utf-8")
 
     def _add_file(self, path: Path, name: str, then: str | None = None) -> bool:
-        """Add a file as it is today, and return whether it is in. `then` is the hash that it must have."""
+        """Add a file as it is today, and return whether it is packed.
+
+        `then` is the hash that the runs have recorded for the file, which it must still have.
+        """
         if then is None and name in self.packed:
             return True
         is_wanted = self.choices.includes(path)

@@ -139,7 +139,7 @@ def _largest(points: Iterable[ModelSettings]) -> Needs:
 
 
 def _runnable(spec: RunSpec, frozen: dict[str, str], libraries: list[str]) -> ModelSettings:
-    """Return a point's settings for the libraries that are here. Add those that differ to `libraries`."""
+    """Return a point's settings for this machine's libraries, and add those that differ to `libraries`."""
     settings = spec.config
     if isinstance(settings, ExternalSettings):
         if settings.frozen not in frozen:

@@ -5,9 +5,10 @@ An *override* is a word such as `parameters.tills=2`. A *sweep* is an override w
 only to merge settings, and expands sweeps itself, because all points belong to one experiment.
 
 **Composing already runs the user's code.** Only the model knows its parameters and their defaults, and
-these are part of the settings. So `values.load_values` calls the model's `Preparation.complete`. For a
-user's model, that freezes the project, reads the ledger for versions whose runs can be reused, and
-loads and tries the model (`sim_core.user_models`). `values.read_values` stops before that step.
+these are part of the settings. Overrides and interpolations may name them, so this cannot wait for a
+later stage. So `values.load_values` calls the model's `Preparation.complete`. For a user's model, that
+freezes the project, reads the ledger for versions whose runs can be reused, and loads and tries the
+model (`sim_core.user_models`). `values.read_values` stops before that step.
 
 `compose.compose_experiment` goes through these modules:
 

@@ -1,4 +1,8 @@
-"""The combinations of a sweep, from the command line and from `hydra.sweeper.params`."""
+"""The combinations of a sweep, from the command line and from `hydra.sweeper.params`.
+
+A sweep is one experiment, without Hydra's launchers and sweepers. Their separate jobs would each start
+their own services, and nothing would compare them.
+"""
 
 from __future__ import annotations
 

@@ -87,6 +87,7 @@ def with_table_of_draws(
             key="uncertainty",
         )
     content = json.dumps(columns, separators=(",", ":"))
+    # The warnings of a calibration are stored with its draws, because it may be extended or deleted later.
     filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
     filled["reading"] = reading_of(cells, keys, known, "draw")
     return config.with_settings({"uncertainty": settings.model_dump() | filled})

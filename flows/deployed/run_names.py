@@ -9,6 +9,9 @@ such a name is known by its words. Prefect makes them in three places:
 - its server, for schedules and programs: `ruby-otter`
 - its form: `Sleek-Asp`
 - the form of its older pages: `omega652-fina-reach`
+
+The words are looked up in Prefect's own lists, because a pattern alone would take `beta-sweep` for
+generated.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ caller holds, the results would silently be those of another model. So `model_te
 4. A module that imports another of the user's, if runs would find a different file of that name.
 
 A model of `__main__` cannot be imported at all. `notebook/` writes a file for it.
+
+The object itself is not sent to the workers, because runs that cannot be repeated from files could not
+be resumed, verified or archived.
 """
 
 from __future__ import annotations

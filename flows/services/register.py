@@ -3,6 +3,9 @@
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE] [--replace]
 
 It also sets up crash detection, and skips scheduled runs that were missed. You can safely run it again.
+
+A server has one work pool and one set of deployments. Scripts and Prefect's workers address them by
+name, so a second project is refused, and does not get other names.
 """
 
 from __future__ import annotations

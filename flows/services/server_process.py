@@ -1,6 +1,9 @@
 """`prefect server start`, with transactions that wait while its SQLite file is busy.
 
 python -m quorumlab.flows.services.server_process [OPTIONS]
+
+Transactions begin with SQLite's write lock. One that has already read cannot wait for that lock, and
+Prefect's own `with_for_update` deadlocks in nested sessions.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 It builds Prefect's application at once, which takes seconds and writes nothing. It opens the database
 and the port when the command says so, and ends when the command does.
+
+Building takes as long as the trial of the model, so it starts before the settings are checked. The
+database waits for that check, because a refused command must leave no file.
 """
 
 from __future__ import annotations

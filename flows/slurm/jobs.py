@@ -6,6 +6,10 @@ single writer, and is replaced whole, so none needs a lock:
     study.json        the settings and points to run; written by the login host before it submits
     submission.json   SLURM's id of the job and its output files; written by the login host afterwards
     progress.json     how far the job has come, and its error; written by the job
+
+So a job gets its experiment from `study.json`. While an earlier job has the ledger, the login host
+plans with that job's copy of it (`ledger/snapshot.py`), which is as if both had been submitted
+together.
 """
 
 from __future__ import annotations

@@ -7,6 +7,9 @@ the night names the points whose speed it does not know.
 As with results, a point keeps the reference of its speed, so that small slowdowns add up until they
 are seen. The reference moves when the point is faster, when it has been reported as slower, and
 when data alone have changed, because the work is then another.
+
+A slowdown does not fail a night, because `fail_on_worse` (`flows/deployed/study.py`) was released as a
+check of results.
 """
 
 from __future__ import annotations

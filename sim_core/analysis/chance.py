@@ -3,6 +3,9 @@
 Identical replicates do not prove that a model is exact, since it may have ignored its seed. So the
 model must be declared to use no randomness, and its runs must not contradict that.
 `comparison/column.py` explains what follows for verdicts.
+
+This is decided when results are read, because it depends on the experiment's settings, and experiments
+with different settings share runs.
 """
 
 from __future__ import annotations

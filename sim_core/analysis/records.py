@@ -4,6 +4,9 @@ An experiment may have a million, so a record is small: it has slots, its metric
 (see `metric_columns.py`), and its settings and details are shared with other runs. Never change the
 shared parts. Make a copy only of a record that differs, and use `with_metrics` to give runs further
 metrics.
+
+Each record carries its experiment's descriptions of the metrics, so that no caller can show one model's
+values with another model's units and wording.
 """
 
 from __future__ import annotations

@@ -83,6 +83,8 @@ def change_of(
 ) -> Change:
     """Compare times by a t test of their logarithms: a paired one, or else Welch's.
 
+    Logarithms give a ratio with an interval. A rank test could never be significant with three samples.
+
     >>> print(change_of([1.0, 2.1, 2.9], [3.0, 6.0, 9.0], is_paired=True))
     3.0 times as fast (2.7 to 3.3)
     """

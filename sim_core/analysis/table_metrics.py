@@ -1,6 +1,10 @@
 """Metrics from the tables of runs, such as `money.median` or `mean(trips.minutes)[van=2]`.
 
 Each run gives one value. The run is the unit of replication, never the row.
+
+The metric of a group is an ordinary name, such as `money.mean[side=east]`. `--group` only lists these
+names, so statistics, costs and searches need no code for groups. Groups use the table `final_agents`
+where there is one, because their means would otherwise not add up to the run's metric.
 """
 
 from __future__ import annotations

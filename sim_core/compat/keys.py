@@ -2,6 +2,8 @@
 
 A key that leaves the schema gets a line here, so that commands, studies and stored experiments that
 have it keep working. A key that changes results never leaves.
+
+Stored settings are upgraded when they are read, so removing a key needs no new schema of the ledger.
 """
 
 from __future__ import annotations

@@ -12,6 +12,8 @@ checkpoint or a deployment in Prefect. The package `quorumlab` therefore install
 An old module becomes an *alias*: a second name of today's module in `sys.modules`, so that both have the
 same classes. An old package becomes a *view*, which looks each name up in today's. It cannot be an alias,
 because Python would then find the files of its folder, and execute each again under its old name.
+
+Without the finder, each old path would need a file of its own.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Experiments from before 0.3.0, which gave all generators of a Python model the same seed."""
+"""Experiments from before 0.3.0, which gave all generators of a Python model the same seed.
+
+A Python model that gets a seed does not reuse their runs, because neither its source nor a trial shows
+whether it draws from more than one generator. Commands keep their keys.
+"""
 
 from __future__ import annotations
 

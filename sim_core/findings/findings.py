@@ -14,7 +14,8 @@ short forms:
     `charts`    `glance`, a table for outputs without pictures
 
 `charts` and `views` are functions, because importing Altair takes most of a second, and charts of
-curves read every step of their runs. A command that only prints the answer pays for neither.
+curves read every step of their runs. A command that only prints the answer pays for neither. A chart is
+a Vega-Lite specification, since a format of our own would only repeat Vega-Lite.
 
 To show something new, put it into one of these fields in the method. Do not teach an output to
 recognise the method.

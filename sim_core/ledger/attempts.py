@@ -12,6 +12,9 @@ Attempt 1 stays as it is.
 An attempt to which no experiment points any more can be emptied (`deletion`). This module reads and
 adds attempts, and `choice` chooses among them. (`limits.attempts` is something else: it limits a
 run's `tries`.)
+
+Steps that are simulated again get a new attempt even if they would be the same. Sharing them would save
+space, but would need a way back for a run that differs halfway.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@
 Each query checks all runs in `{batch}` up to the experiment's horizon. Reports identify a rule by
 its name. Queries must work in both SQLite and PostgreSQL: give subqueries an alias, do not use
 booleans as numbers, and cast to NUMERIC before adding so that sums cannot overflow.
+
+The rules are SQL because joins and hashes fit none of Great Expectations' column expectations, and
+because a query also names the runs that fail.
 """
 
 from __future__ import annotations

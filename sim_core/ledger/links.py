@@ -8,6 +8,9 @@ where a link goes.
 For example, a new sweep has 20 runs, of which 5 have a stored result. `link_runs` adds 15 empty
 attempts and 20 links, and moves 5 of the links to the state `finished`. Only the other 15 runs are
 simulated.
+
+So an experiment that has ended cannot gain steps that it has not validated. A link that is `running`
+also marks the attempt's owner, so there is no second record of owners that could disagree.
 """
 
 from __future__ import annotations

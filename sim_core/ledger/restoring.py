@@ -3,6 +3,8 @@
 `replay` simulates the run again. If the new steps give the heads that the ledger has for its
 results, they are the very steps that were damaged. They can then replace the rows in place, without
 changing any result, and the attempt keeps its times and files.
+
+The repair is one transaction, so the run's rows must fit into memory.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Write and read the series of runs as arrays. Other modules do not know how they are stored."""
+"""Write and read the series of runs as arrays. Other modules do not know how they are stored.
+
+A series is stored as one JSON array for each metric and segment. With a row for each value, the
+driver's writing would limit the size of a cluster.
+"""
 
 from __future__ import annotations
 

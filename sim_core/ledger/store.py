@@ -20,6 +20,9 @@ harmless:
 For example, an attempt has 50 steps. The segment 50-99 is written, the same segment again changes
 nothing, and the segment 150-199 is refused. The driver usually calls this through `writer`, with
 many segments at once.
+
+Segments are judged under a lock, and not by ignoring conflicts of rows, because PostgreSQL's `COPY`
+cannot ignore conflicts.
 """
 
 from __future__ import annotations
@@ -190,7 +193,8 @@ class Ledger(ExperimentTables, Claims):
             for claim, segment in segments:
                 end = ends[claim.run]
                 # The checkpoint file is named after the first claim. If that claim is lost, the new owner
-                # may remove the file as garbage, so no segment that relies on it is written.
+                # may remove the file as garbage, so no segment that relies on it is written. That costs
+                # little, because a command that has lost a run stops anyway.
                 if lost := [c for c in (claim, first) if c and ends[c.run].epoch != c.epoch]:
                     refused.append(OwnershipLost(run=lost[0].run_key[:12]))
                 elif segment.first_step == end.steps and end.state == State.RUNNING:

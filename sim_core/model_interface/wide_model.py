@@ -7,6 +7,9 @@ other model. Where a method has a new name, the new one calls the old one: the e
 
 `ReleasedMembers` serves the other direction, for programs that call an old method on one of
 quorumlab's own models. New models should use `model.Model`.
+
+Because this class of 29 methods keeps the name in `sim_core.simulation`, the present, smaller `Model`
+needs another module.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 Hydra resolves an interpolation such as `${parameters.out}` once, when it composes. Designs, draws,
 searches and calibrations set values after that, partly in workers and in later commands. So
 settings keep their `interpolations`, and all four go through `with_values`.
+
+This module resolves the interpolations itself. OmegaConf would take longer than a quick run, and its
+resolvers would let stored text read the environment. A property test compares the two.
 """
 
 from __future__ import annotations

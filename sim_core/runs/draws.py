@@ -1,4 +1,7 @@
-"""The values that replicates draw for uncertain inputs. They are the same at every point."""
+"""The values that replicates draw for uncertain inputs. They are the same at every point.
+
+The draws are independent, and not a Sobol' sequence, so that intervals over them hold.
+"""
 
 from __future__ import annotations
 

@@ -252,6 +252,7 @@ def _root_seed(config: ExperimentConfig, index: int) -> int:
 def _check_own_seeds(
     config: ExperimentConfig, points: Sequence[ModelSettings], seeds: Sequence[int]
 ) -> None:
+    # These studies choose seeds themselves. A list that ran out would have to be mixed with derived seeds.
     obstacles = {
         "experiment.until needs new seeds for the replicates that it adds": config.experiment.until,
         "a search needs new seeds to confirm its best point": config.optimise.factors,

@@ -9,6 +9,9 @@ head. If a value of step 130 is damaged, `verify` can then say that steps 101 to
 
 A function is a run of one step, and may return lists of any length. That step's digest covers them
 all.
+
+Hashing many steps at once would save 3 µs a step. But it would need a second format of hash chains, and
+checkpoints that carry the steps which are not hashed yet.
 """
 
 from __future__ import annotations

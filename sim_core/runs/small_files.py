@@ -2,6 +2,9 @@
 
 A file is known by its run's folder and its name there, also if that folder does not exist.
 A workspace with a PostgreSQL ledger adds no files here, but may have some from release 0.5.0.
+
+Like a run's folder, this file is committed before the run's result. It is not a part of the ledger,
+where private tables would travel with each copy of the ledger's rows.
 """
 
 from __future__ import annotations

@@ -17,6 +17,9 @@ keeps the leader's checkpoint, and a policy that is added later starts from it t
 The built-in model shares steps in the same way, but passes them on within a batch (see `batch.py`),
 because its runs take milliseconds and advance together. A user's runs may take hours. Through the
 ledger, they can follow on any worker, after a kill, and on another day.
+
+Only the leader stores the warm-up's checkpoint, since a copy for each policy would multiply the disk
+space. A follower that is killed starts from that checkpoint again.
 """
 
 from __future__ import annotations

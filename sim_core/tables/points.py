@@ -13,6 +13,8 @@ It then drops the columns that follow from another one, such as a long name besi
 guess stands if one column remains, or a grid of numbers. Two columns of texts are not evident:
 beside `policy`, a column `city` may be a second setting, or a condition that pairs the runs. The
 error then has a command for each reading.
+
+`roles.py` decides whether this guess is needed.
 """
 
 from __future__ import annotations

@@ -203,6 +203,9 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
 
     A column is a setting if the point alone decides it, or the seed alone. If that leaves nothing,
     the runs are copies, and all columns count.
+
+    A result that is constant at each point, such as a cost, looks like a setting too. So the first
+    lines of the output name these columns with their values.
     """
     shape, points = Structure(cells.frame, cells.decimal), roles.points
     counting = [

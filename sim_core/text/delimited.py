@@ -2,6 +2,8 @@
 
 This code decides how the built-in model reads traffic, so it is pinned like the network's engine
 (`built_in/adapter/pin.py`).
+
+The two readers share no parser. Traffic needs DuckDB for its size, and the small installation has none.
 """
 
 from __future__ import annotations

@@ -23,6 +23,9 @@ improves. Two fields do affect the key (see `External.identity` in `model.py`):
   the key, so that possibly wrong results are not reused.
 - `confirmed` names settings that only repeat what would have been guessed. They are left out of the
   key, so that writing a guess down does not repeat the runs.
+
+A model that changes its values both before and after it collects them gets a correction in any case,
+because only the old guess could tell whether it was read correctly.
 """
 
 from __future__ import annotations

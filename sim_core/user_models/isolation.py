@@ -15,6 +15,9 @@ clean and far quicker. But it loses the threads of its parent, and shares its so
 
 The test in step 3 is short, and can miss a library that rejects a fork later. So if a fork then
 crashes, `Forks.give_up` switches to new interpreters, and the run starts over.
+
+No function is exempt from isolation, because code that provably keeps no state could not even use
+NumPy. `ExternalRun._run` (`run.py`) is what notices a crash and starts the run over.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@ Those releases misread some tables and result files, such as numbers with a deci
 would discard all their correct results too. So the keys stay, and each result is judged by what it holds.
 A doubtful result stays with its own experiment, but no other experiment reuses it. Results of later
 releases have `READERS` in their details, and are never doubted.
+
+`can_share` in `provenance.py` is where such a result is refused.
 """
 
 from __future__ import annotations

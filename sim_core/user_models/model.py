@@ -193,7 +193,7 @@ class External(
     def _renewed(self, values: dict[str, Any]) -> dict[str, Any]:
         if values["frozen"]:
             return values | _findings(_detected(_settings_in(values), values), values)
-        if not values["checkpoints"]:  # its interval had no effect, and was stored all the same
+        if not values["checkpoints"]:  # the release stored an interval that had no effect
             values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
         program = moved_program(values["program"], Path(values["workspace"]))
         return self.complete(

@@ -95,7 +95,7 @@ class Saved:
 
 
 def take_parts(response: Response) -> Parts | None:
-    """Take the file of a checkpoint's response, if it has one. The model waits for that."""
+    """Take over the file of a large checkpoint, if there is one. The model's process waits until then."""
     return TakenFile(Path(response["file"])) if "file" in response else None
 
 

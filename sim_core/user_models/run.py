@@ -239,7 +239,11 @@ class ExternalRun(SeparateProcess):
                     self._opening.append(each["metrics"])
 
     def look(self) -> Look:
-        """Say where the run stands. Until it has sent its request, the process shows an earlier run."""
+        """Say where the run stands.
+
+        The model's process is asked only after this run has sent its request. Until then, that process
+        would report the position of an earlier run.
+        """
         return self._loaded.answering.look() if self._has_asked else Look(self._step, str)
 
     def evidence(self) -> Evidence:
@@ -275,7 +279,7 @@ class ExternalRun(SeparateProcess):
             yield from self._from(Saved())
 
     def _from(self, saved: Saved) -> Generator[Response]:
-        """Yield the responses after the checkpoint. If that does not hold, start over."""
+        """Yield the responses after the checkpoint. If a class cannot be restored, start over."""
         saves = self._saves and self._loaded.cannot_resume is None
         if saved.step and self._settings.checkpoints is not False:
             is_program = self._binding.kind == "program"

@@ -12,7 +12,9 @@ project `/home/ann/sir`, it looks like this:
     TOP/home/ann/data           a link to /home/ann/data, like every other neighbour of these folders
 
 A run that writes `out.csv` or `../new.csv` writes into the copy. One that writes `../data/x.csv`, or to an
-absolute path, reaches the user's own folder, as it would in a plain loop.
+absolute path, reaches the user's own folder, as it would in a plain loop. If several runs write the
+same such file, the last one's stays. The exception is a folder beside the project that a command names.
+It is copied (`freeze.py`), because `find ../data` does not follow a link.
 
 The order of events:
 

@@ -64,6 +64,8 @@ def _with_content(
     has_grown = keeps_beginning and 0 < beginning.size < size
     how = opened.written.get(str(path))
     is_observed = how is not None and path.suffix not in READ_UNOBSERVED
+    # The content alone does not prove an append. A program that rewrites a table also keeps its
+    # beginning, and its rows would arrive twice.
     is_appended = how == "a" and keeps_beginning
     offset = beginning.size if is_appended else 0
     is_read = str(path) in opened.read

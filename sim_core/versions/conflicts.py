@@ -58,7 +58,11 @@ def _mark(*key: str) -> Path:
 
 
 def own_tracking(written: Iterable[Path]) -> Iterator[Doubt]:
-    """Yield a warning if a run has written to the places where MLflow logs by default."""
+    """Yield a warning if a run has written to the places where MLflow logs by default.
+
+    The model is not redirected to the workspace's database. MLflow has no public setting for a client's
+    artifact folder, and trials and dry runs would write into the user's database.
+    """
     if any(path.name == "mlflow.db" or "mlruns" in path.parts for path in written):
         yield Doubt(
             "own-tracking",

@@ -23,7 +23,8 @@ For example, the user has an `out.csv` of their own, and two runs each write `ou
 `log.csv`. Afterwards the folder has the `out.csv` of the run that was delivered last, and a `log.csv` with
 both rows. The user's old file is in `workspace/replaced/`, and each run's own is in `workspace/run_files/`.
 
-A deletion is never delivered, because a wrong guess would destroy data, and a leftover file destroys none.
+Deletions, changed modes and changed links are never delivered, because a wrong guess would destroy
+data, and a leftover file destroys none.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A new content goes into a temporary file beside the old one, and is then renamed over it. A small addition
 is appended in place instead, because a rename would cut off a program that has the file open, and because
 copying a long log for each row would be slow. If that addition fails, the file is cut back to its size.
+
+Hashing such a log after each row would take quadratic time too. So `delivery.py` hashes a file that
+runs append to only once, when the command ends.
 """
 
 from __future__ import annotations

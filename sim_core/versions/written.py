@@ -1,9 +1,10 @@
 """The history of a project's files: which of them a model or quorumlab has written, and which runs have read.
 
 A version covers nearly every file of the project. Without this history, the `out.csv` that a run has
-delivered would be a new file of the next version, and later runs would find it in their copies. So
-`freeze.py` leaves out each file that is an *output*: runs have written it, no run has read it, and it still
-has a content that runs left there. If the user edits the file, it is the user's again, and counts.
+delivered would be a new file of the next version, and later runs would find it in their copies. A stale
+cache could then leak into a result. So `freeze.py` leaves out each file that is an *output*: runs have
+written it, no run has read it, and it still has a content that runs left there. If the user edits the
+file, it is the user's again, and counts.
 
 Each writer has a file in `versions/written/`, to which workers and the driver append lines:
 

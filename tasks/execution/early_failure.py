@@ -26,7 +26,7 @@ FIRST_RUNS = 10
 
 
 class EarlyFailure:
-    """Holds back all but the first runs of each point for as long as every run fails alike."""
+    """Keeps all but the first runs of each point out of the schedule while every run fails alike."""
 
     def __init__(self, points: Sequence[Sequence[RunSpec]]) -> None:
         """`points` has the runs of each point."""
@@ -38,7 +38,10 @@ class EarlyFailure:
         self._held: list[RunSpec] = []
 
     def review(self, waiting: Schedule, errors: Mapping[str, str | None]) -> None:
-        """Hold runs back or return them, given each error of a batch that ended (None: no error)."""
+        """Take runs out of the schedule, or return them to it, after a batch has ended.
+
+        `errors` has the error of each run of the batch, or None for a run that has succeeded.
+        """
         is_first = not self._outcomes
         self._outcomes |= {error and error.partition("\n")[0] for error in errors.values()}
         if None in self._outcomes or len(self._outcomes) > 1:

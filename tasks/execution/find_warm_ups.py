@@ -1,4 +1,7 @@
-"""Find the stored warm-up from which a run can start. `sim_core/runs/warm_ups.py` explains the idea."""
+"""Find the stored warm-up from which a run can start. `sim_core/runs/warm_ups.py` explains the idea.
+
+`tasks/simulate.py` uses this only for a round whose schedule has runs with a common warm-up.
+"""
 
 from __future__ import annotations
 

@@ -7,6 +7,8 @@ in forks of its command. It moves when it has proved so long that the joining ma
 soon as another experiment wants the CPUs too. Batches that have begun stay where they are.
 
 For example, 75 quick runs never join Ray. A sweep of an hour joins it after half a minute.
+
+`open_executor.py` decides which commands begin in this way.
 """
 
 from __future__ import annotations

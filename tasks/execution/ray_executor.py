@@ -22,6 +22,8 @@ For example, if a node has other data in an input file, the user gets one warnin
 nodes do its work. Ray's own retries are off, because they would repeat a batch from its start. A
 dead worker or node becomes `WorkerDied`, and `simulate_batch` resumes the runs from their
 checkpoints.
+
+Prefect's task runner for Ray is not used, because it costs more than a small run, and hides retries.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Execute batches on the Ray of `quorumlab up`, in turns with other experiments."""
+"""Execute batches on the Ray of `quorumlab up`, in turns with other experiments.
+
+`open_executor.py` decides when a command uses that Ray, and `late_ray.py` when it joins later.
+"""
 
 from __future__ import annotations
 

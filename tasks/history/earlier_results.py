@@ -1,4 +1,8 @@
-"""Compare an experiment with what the same command gave before an edit."""
+"""Compare an experiment with what the same command gave before an edit.
+
+The comparison is printed and logged, but is in no result file. The earlier experiment may be deleted,
+and a finished result must not depend on it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Start an experiment over if today's code cannot continue it. Its results are kept under another name."""
+"""Start an experiment over if today's code cannot continue it. Its results are kept under another name.
+
+`name_use.py` decides that an experiment starts over, and `flows/experiment.py` then calls this module.
+"""
 
 from __future__ import annotations
 

@@ -25,4 +25,10 @@ The order of events, which `tasks/publish.py` ends:
 
 For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. With a fourth point, the
 first three keep their MLflow runs, one run is added, and the whole is replaced.
+
+The publisher is a process, and not a thread, because importing MLflow or Prefect in a background thread
+can deadlock. Where it cannot be a fork, the driver publishes a short experiment with few points itself.
+Live runs get their results in place, so that links to them keep working. They get them only after the
+validation: points take turns, so nearly all end with the sweep, and publishing them earlier would gain
+little.
 """

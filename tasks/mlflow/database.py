@@ -98,7 +98,11 @@ def _unfinished(path: Path) -> Path:
 
 
 def _upgrade(path: Path) -> None:
-    """Let MLflow upgrade a copy. If that changes the schema, keep the old file and take the copy."""
+    """Let MLflow upgrade a copy. If that changes the schema, keep the old file and take the copy.
+
+    MLflow has no public way to ask whether a database is up to date, and opening an old one may migrate
+    it in place.
+    """
     new = _unfinished(path)
     copy_database(path, new)
     command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", f"sqlite:///{new}"]

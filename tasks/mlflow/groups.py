@@ -1,4 +1,8 @@
-"""Where an experiment is in MLflow. We say *group* for what MLflow calls an experiment."""
+"""Where an experiment is in MLflow. We say *group* for what MLflow calls an experiment.
+
+The built-in model's runs without a study are in the group `experiment`. That name stays as released,
+because users' scripts search by it.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,9 @@ bookkeeping, such as `code` and `model`, would come before `parameters.speed`, a
 Metrics cannot be left out in this way, because scripts search for `cpu_seconds` and `live/finished`.
 So the model's first result is logged once more, as `Result/wait`, which sorts before those. The
 experiment's own run has it too, since MLflow compares a parent along with its children.
+
+Parameters get no such copy, because the parallel coordinates would show both. Their names stay as
+released, since users' scripts search by them.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Metrics are served on the loopback, or pushed to a gateway. A trace has spans for experiment, stage, batch
 and run; OpenTelemetry's own variable OTEL_EXPORTER_OTLP_ENDPOINT names its receiver.
+
+`telemetry.py` decides from the settings whether they start.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The tables of an experiment's runs as Parquet that other programs read in one line."""
+"""The tables of an experiment's runs as Parquet that other programs read in one line.
+
+The files are hard links to those of the runs, and the settings are in the names of folders. Experiments
+that share a run can so give it different labels without copying it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Write the results of an experiment as a self-contained HTML page."""
+"""Write the results of an experiment as a self-contained HTML page.
+
+Charts are SVG. Only the chart that the reader controls needs scripts, because Vega adds 0.9 MB. The
+page allows its two scripts by their hashes, and Vega interprets expressions without `eval`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The tables and the methods of a report as Markdown and LaTeX."""
+"""The tables and the methods of a report as Markdown and LaTeX.
+
+`tasks/write_results.py` writes them only with `output.tables`.
+"""
 
 from __future__ import annotations
 

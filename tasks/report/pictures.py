@@ -3,6 +3,8 @@
 vl-convert holds the interpreter's lock while it draws, so threads would gain nothing. A command
 lets helper processes draw, and meanwhile makes the next charts. They are drawn in the order of the
 report, which begins with the figure that the answer names.
+
+`tasks/write_results.py` asks for them only with `output.plots`.
 """
 
 from __future__ import annotations

@@ -20,4 +20,6 @@ each run whose metric `wait` is negative. `suites`, `files` and `data_docs` writ
 the library's own formats.
 
 Importing the library takes seconds, so it is loaded only when it is used (`library`).
+
+Runs are validated by default, because people skip optional checks.
 """

@@ -4,6 +4,9 @@ A search chooses its next points from the results so far. If runs were checked o
 could spend its budget around a result that is then quarantined. So the critical checks are applied
 after each round, except those that more runs could still satisfy, such as a check with `mostly` or
 a mean over a point's runs.
+
+`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses them to ask whether
+changed expectations would have led to other runs.
 """
 
 from __future__ import annotations

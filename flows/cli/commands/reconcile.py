@@ -10,6 +10,9 @@ compares everything else with it:
 - Ended runs that MLflow lacks are published.
 
 `repair` then carries out each `Repair`, and all hash chains are verified at the end.
+
+`publish` starts no flow, because it must work without the model, and while another command extends the
+experiment.
 """
 
 from __future__ import annotations

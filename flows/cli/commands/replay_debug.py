@@ -1,4 +1,8 @@
-"""`replay --pdb`: a stored run's parameters and seed, with today's files, under the debugger."""
+"""`replay --pdb`: a stored run's parameters and seed, with today's files, under the debugger.
+
+It takes today's files because a breakpoint is added after the failure. The option is not called
+`--debug`, which shows quorumlab's own tracebacks.
+"""
 
 from __future__ import annotations
 

@@ -5,7 +5,8 @@ settings from the ledger:
 
 1. If SLURM still has the experiment, the job is shown, or submitted again.
 2. If the given keys are the sizes from before an unfinished extension, that extension is taken back.
-3. If nothing is left to simulate, the results are reported. The model is not needed for that.
+3. If nothing is left to simulate, the results are reported. No flow starts, because this must work
+   without the model, and while another command extends the experiment.
 4. Otherwise, the stored study gets the given keys (`extend`), and is launched like a new command.
 """
 

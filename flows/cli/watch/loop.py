@@ -1,4 +1,8 @@
-"""The rounds of `run --watch`. Each is an ordinary experiment, in a process that keeps its imports."""
+"""The rounds of `run --watch`. Each is an ordinary experiment, in a process that keeps its imports.
+
+A save stops a round between batches (`expect_no_save`), and not by a signal. An exception at an
+arbitrary line could leave Prefect or MLflow broken for the next round.
+"""
 
 from __future__ import annotations
 

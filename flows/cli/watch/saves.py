@@ -1,4 +1,9 @@
-"""Notice saved files by their sizes and times. A save counts from the start of a round on."""
+"""Notice saved files by their sizes and times. A save counts from the start of a round on.
+
+No library for file events is used. Which files a run has read is known only afterwards, when their
+events are gone, so sizes and times must be compared anyway. That also works on network folders, and
+with editors that save by renaming.
+"""
 
 from __future__ import annotations
 

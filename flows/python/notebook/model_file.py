@@ -15,6 +15,11 @@ a model like any other: other values make another version of it.
 
 The file's first line has a checksum of the rest. A file without it, or one that the user has edited, is
 never overwritten.
+
+The file is source, and not a pickle. A pickle differs between processes, so no run would be reused
+after a restart. It would also hide paths, seeds and secrets from the checks that read code. Each
+definition is executed once more and compared with the original, and a difference is refused
+(`definitions.py`). `ways.py` decides whether a model gets such a file.
 """
 
 from __future__ import annotations

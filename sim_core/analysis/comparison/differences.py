@@ -10,6 +10,8 @@ result into a verdict. `difference_of` takes the first case that fits:
 
 Skewed values get no test of their own, because a test of ranks would not compare means. They get a
 caution (`tails.py`). docs/explanation/statistics.md has the formulas and the sources.
+
+Resampling is no remedy for skewed values either, because it cannot show a tail that the sample lacks.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@ In another program's table, a short run may be complete, or it may have been cut
 total grows alike at two points, but the runs of one point end at step 60 and not at 100. Their last
 values are clearly lower, although the points do not differ. So the points are compared again at the
 last step that all their runs reach, and the verdict is withheld if the difference is not there.
+
+`column.py` asks this only if the runs end at different steps.
 """
 
 from __future__ import annotations

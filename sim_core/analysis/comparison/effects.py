@@ -3,6 +3,8 @@
 The F tests do not assume equal variances or correlations. They are those of Greenhouse and
 Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
 The tests of `sweeps` are stronger, and share only `tail_caution` with this module.
+
+The released tests stay because scripts read their figures from `comparison.json`.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@ Missing runs come first, because they limit all that follows. Then each outcome 
 a sentence, in the order of the outcomes and not in that of their p-values. A model may have dozens,
 so the sentences become brief after `ROOM_FOR_DETAILS` characters, and end after `ROOM`. The
 remaining outcomes are only named.
+
+`answer.py` uses this if the report is about a sweep (`Report.is_sweep`).
 """
 
 from __future__ import annotations

@@ -20,6 +20,9 @@ with the stored baseline and with a reference implementation, and then writes `p
 
 Comments, docstrings and the arguments of `raise` need no new pin, because `hashing.code_hash`
 ignores them.
+
+The version covers only the simulation and its file readers, with the versions of NumPy and Numba. A
+change to storage or reports must not invalidate finished runs.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Charts of a metric over the factors that the reader chooses, for files, Python and the report.
 
 The report lets its reader choose any metric and any axes, without a server. A finished chart for
-each choice would make the page far too large. So a chart is put together from parts:
+each choice would make the page far too large, since their number grows with the fourth power of the
+number of factors. So a chart is put together from parts:
 
 - a template for each kind of chart (`view_parts.TEMPLATES`), with gaps such as `$x` and `$color`,
 - the encodings of each factor, for every role that it can have (`view_parts.factor_parts`),
@@ -12,7 +13,8 @@ example, `View("wait", "curves", x=0, color=1)` draws `wait` over the first fact
 each value of the second. Vega-Lite averages over any other factors.
 
 `Views.for_page` gives all parts to the report, where `explorer.js` fills the gaps in the same way.
-If you change `specification`, change that script too.
+If you change `specification`, change that script too. A browser test checks that both join the parts
+alike.
 """
 
 from __future__ import annotations

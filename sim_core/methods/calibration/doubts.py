@@ -137,6 +137,9 @@ def _too_wide(fit: Fit) -> dict[str, float]:
     """Return the parameters that the fresh runs reveal much more closely than the data have, and by what factor.
 
     The data are like one run. So if the posterior is right, another run can only halve its variance.
+
+    This shows whether a fit without a noise model has converged. A comparison with the posterior from
+    half of the runs would miss fits that narrow slowly.
     """
     has_values = have_values(fit.simulated[-1])
     if has_values.sum() < FEWEST_FRESH_RUNS:

@@ -1,4 +1,10 @@
-"""A calibration in the terms of its user: keys and their values, round by round."""
+"""A calibration in the terms of its user: keys and their values, round by round.
+
+The ledger stores each round's proposal (`stored_proposals`), because fitting it again on another
+machine could give other draws than those of the stored runs. The posterior is computed anew from these
+proposals whenever a calibration is opened. So a release may change how later rounds are chosen, but not
+how stored proposals are read or rounded.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,9 @@ Suppose that the model has daily steps, and a weekly table says 70. As a *level*
 the model's value at that one step. As a *total*, it is compared with the sum of seven steps. A wrong
 guess is a sevenfold error, so weekly counts are refused until `calibrate.series` says which they are.
 Of a *running total*, the rises from one value to the next are compared.
+
+Weekly counts usually are totals. Other weekly values only get a warning, because refusing them would
+stop too many commands that were right.
 """
 
 from __future__ import annotations

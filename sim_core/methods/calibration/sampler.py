@@ -18,6 +18,9 @@ can be simulated at once, and the runs of all rounds count.
 
 The sizes of the rounds do not depend on the budget, and each round has a random stream of its own. So a
 calibration that is extended from 2,000 to 4,000 runs equals one that had 4,000 from the start.
+
+The sampler is our own because pyABC has no interface for batches, and the other libraries need PyTorch
+or conflict with our locked versions.
 """
 
 from __future__ import annotations

@@ -6,4 +6,7 @@ the hash in the details of its result (`stored`). `checks` compares the two late
 the tables of many runs common types when they are read together.
 
 For example, a Mesa model with agent reporters gives each run the file `tables/agents.parquet`.
+
+The hash of a table is no part of the run's hash chain, because that would change the heads of released
+runs.
 """

@@ -18,6 +18,9 @@ A mark counts while it is locked, or was touched within the last minute. The sec
 systems on which we cannot see the lock. For example, the login host cannot open the ledger while a
 job on `node17` has it. If that node dies, the workspace is free a minute later. A connection to a
 PostgreSQL ledger leaves no mark.
+
+The rule also holds with a rollback journal, since that rests on the same locks. A container with a name
+that Docker has generated counts as its machine.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ would be copied too.
 The file therefore also records its own path, inode and time. For example, after
 `cp -r workspace backup`, the file in `backup` has another inode, and the original is still at the
 recorded path. So `backup` is a copy.
+
+In doubt, a record on a shared server stays, because a duplicate costs less than a colleague's lost run.
 """
 
 from __future__ import annotations

@@ -173,7 +173,7 @@ def with_binding(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSet
 def _way_of(
     settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> tuple[Kind, str, FirstLook | None]:
-    """Return the kind of a model, the method that runs it, and the trial if that has decided."""
+    """Return the kind of a model, the method that runs it, and the trial if one was needed to decide."""
     description = loaded.description
     form, has_braces = description["form"], "{" in settings.program
     # An executable script can be a Python model or a command, so it is decided like a command.

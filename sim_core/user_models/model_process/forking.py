@@ -18,6 +18,9 @@ the same run in a new interpreter.
 
 State that the model's own modules make at their import, such as a random generator, is no obstacle:
 the fork imports these modules again. See `calling/loading.py`.
+
+psutil is no substitute for `/proc`. On macOS it shows neither locks nor the names of threads, so it
+cannot tell an allocator's thread from a harmful one.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A run that hangs sends no response. So its step is in shared memory, and a signal makes Python write
 its stack to a file.
+
+`faulthandler` writes the stack, which needs no right to trace a process. The signal is sent only on
+request, because a regular one could disturb the model.
 """
 
 from __future__ import annotations

@@ -21,6 +21,9 @@ check can find every such case. So the first import of another library ends the 
 
 `_obstacle` checks what depends on the project or on the host. If it finds an obstacle, the process
 stays an ordinary one, and each worker imports the libraries for itself.
+
+`resume` shares no libraries, because the first model's process starts while the settings are composed,
+and `resume` composes none.
 """
 
 from __future__ import annotations

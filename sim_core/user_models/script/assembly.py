@@ -10,6 +10,9 @@ For example, `report(METRICS, result)` brings in `report`, which brings in `find
 
 The helpers are ordinary modules, and not texts, so that they are linted and checked for types. All of
 them end up in one file, so their names must differ from each other and from those of the user's model.
+
+The readers of text are copied from `model_process/reading/`. A second reader would disagree on odd
+output, and cause false warnings in the check of the seed. `make oracle` checks the readers instead.
 """
 
 from __future__ import annotations

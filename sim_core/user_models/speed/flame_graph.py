@@ -1,4 +1,7 @@
-"""Draw stacks as a flame graph (Gregg 2016): each bar is as wide as its weight, below its caller."""
+"""Draw stacks as a flame graph (Gregg 2016): each bar is as wide as its weight, below its caller.
+
+py-spy's own graph would show the imports and our script, and cProfile and tracemalloc draw none.
+"""
 
 from __future__ import annotations
 

@@ -15,6 +15,10 @@ some state, and second runs are not used.
 The time in which a run was ready but had no processor is subtracted. That is wrong for a model with
 threads or processes of its own, which may have kept itself waiting. `Turns` therefore subtracts it for
 all subjects or for none, so that versions that are compared are measured in the same way.
+
+Each sample has its own interpreter, because one process can be a few percent faster than another by
+chance, which would look like a difference between versions. The time is not processor time, which would
+miss sleeping and reading, and not plain wall time, which doubles on a busy machine.
 """
 
 from __future__ import annotations

@@ -16,6 +16,10 @@ is simply started again.
 There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
 with the same seed differ in wait (0.5 and 51.53)". Or the seed is *unchecked*, with a warning too,
 because the script failed or the repeated steps had no value of some metric. No verdict fails the run.
+
+The check takes a short run, because repeating the longest one can double an experiment's time.
+`tasks/execution/schedule.py` chooses that run, and `ExternalRun._new_check` (`run.py`) starts the check
+unless `check_seed=false`.
 """
 
 from __future__ import annotations

@@ -138,6 +138,8 @@ def contrasts(n_levels: int, most: int, *, is_ordered: bool) -> Values:
     """Return `[levels, contrasts]`: cosines. For ordered levels, the slow ones weigh more.
 
     A trend or a single peak is then found sooner, and any other pattern still is if it is strong.
+    Separate tests of a trend and of other patterns would share the error rate, so a third value on a
+    line could weaken a finding.
     """
     orders = np.arange(1, min(n_levels, most + 1))
     waves = np.cos(np.pi * np.outer(np.arange(n_levels) + 0.5, orders) / n_levels)

@@ -11,6 +11,8 @@ design, named points or another program's table. Not every setting that varies i
 For example, `a=1,2,3 b=10,20` fills all six combinations, and is a grid. It stays one if a point is
 missing. Fifty sampled points with their own values of `a` and `b` fill 50 of 2,500 combinations, and
 are scattered. Ten such points are too few for a regression, and have no layout.
+
+Labels tell swept points from named ones because released workspaces do not record how a point was made.
 """
 
 from __future__ import annotations

@@ -17,6 +17,11 @@ is subtracted, the rise with b is plain.
 
 Scattered points have no slices. A sentence therefore describes only the mean curve. If the factor
 interacts, it says "on average", and names no optimum (`clauses.clause_of_effect`).
+
+Polynomials separate single factors from pairs exactly. With them, the lasso finds the interaction in
+Ishigami's function from 64 points.
+
+`analysis.py` limits how many outcomes get a regression (`MAX_REGRESSIONS`).
 """
 
 from __future__ import annotations

@@ -7,6 +7,8 @@ always have a widest gap, and a long tail has wide ones. So `two_groups` takes t
    most of the point's variance, and if enough runs of the whole sweep lie on each side.
 2. The gaps of all points together must be unlikely among evenly spread values.
 3. The *cut* is a round number inside the most gaps, so that one cut serves all points.
+
+`analysis.py` decides for which outcomes this is asked (`_may_have_groups`).
 """
 
 from __future__ import annotations

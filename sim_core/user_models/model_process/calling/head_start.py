@@ -5,6 +5,9 @@ takes seconds (`user_models/spare.py`). The process is an ordinary one that paus
 the model's import. None of the user's code has run by then, so it goes on exactly as a new process
 would. If the new version begins with other imports, or a library has changed meanwhile, the process
 is given up.
+
+The pause comes before any of the user's code, because that code could set a variable which a library
+reads. `Spare.resume` also gives the process up if it would be started under other conditions today.
 """
 
 from __future__ import annotations

@@ -85,10 +85,11 @@ The check cannot see lost state that has no effect in those steps, such as a cou
 library that matters only later.
 
 In this package, steps are counted from 1, so "after step 50" means that 50 steps are done. The ledger
-numbers the same steps from 0 to 49. For example, with `checkpoint.every=50` the snapshot is taken after
-step 47, and the checkpoint is sent after step 50 with the evidence of steps 48, 49 and 50. The command
-is killed in step 70. The next command restores step 47, repeats three steps, finds the same evidence,
-and goes on at step 51.
+numbers the same steps from 0 to 49.
+
+For example, with `checkpoint.every=50` the snapshot is taken after step 47, and the checkpoint is sent
+after step 50 with the evidence of steps 48, 49 and 50. The command is killed in step 70. The next
+command restores step 47, repeats three steps, finds the same evidence, and goes on at step 51.
 
 The checkpoints of earlier releases must still load. Their pickles name modules, classes, functions
 and attributes of this package: read `pickling` before you rename one.

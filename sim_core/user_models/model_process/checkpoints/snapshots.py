@@ -169,7 +169,7 @@ def run_steps(
             else:
                 yield response
             due = None
-    if due is not None:  # the model has stopped before
+    if due is not None:  # the model has stopped before the checkpoint was due
         state_file.discard()
 
 

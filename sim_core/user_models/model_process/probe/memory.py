@@ -1,4 +1,7 @@
-"""Find the lines that hold memory, with tracemalloc. It sees Python's objects and NumPy's arrays."""
+"""Find the lines that hold memory, with tracemalloc. It sees Python's objects and NumPy's arrays.
+
+tracemalloc is used because it needs only the standard library of the user's Python.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Their bodies are put into a `with` block as they are compiled. So every way to call them counts, and
 no other function becomes slower.
+
+A tracing hook would slow down everything that the timed function calls. This way also needs only the
+standard library of the user's Python.
 """
 
 from __future__ import annotations

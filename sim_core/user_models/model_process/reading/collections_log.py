@@ -17,6 +17,9 @@ The notes are a dictionary with these keys:
   0. Mesa files agents' rows under its clock, so each collection then replaces the one before.
 
 The notes are an attribute of the collector, so a checkpoint has them too.
+
+The tables are not copied at each collection, because the model may read or change its own records, and
+a checkpoint already holds them. Only values that can change in place are copied.
 """
 
 from __future__ import annotations

@@ -14,7 +14,8 @@ counters, such as the births of a step, right after it has collected them.
 So what a model has collected is taken as it is, unless the binding lists the collector in
 `read_again`. The trial of the model finds out which collectors come first (`trials/trial.py`). If
 the model has not collected in its last step, the reporters are also read once more for the final
-metrics, unless `collect.again=false`.
+metrics, unless `collect.again=false`. That is right for a stock and wrong for a counter, and nothing
+tells them apart. So the verdict shows both readings where they differ.
 
 Reading again must not change the run. `Collector.collect_now` therefore collects into a *spare*
 copy of the collector, and `undisturbed` undoes what the reporters draw or assign to the model.

@@ -10,9 +10,13 @@ result. Two cases need more than a path:
 - **Code that opens files without Python:** a shell, R, SQLite, or an unknown compiled library. That is
   noted as `UNSEEN`, and the run then counts as using the whole project. The compiled libraries that are
   known to be harmless are listed, so that an unknown one costs a simulation and never a wrong result.
+  Nothing less is safe, because such code's search for a missing file leaves no trace. Tracing system
+  calls would show it, but is slow, and containers often forbid it. The events that count are in
+  `_quorumlab_files.py` (`CALLS_COMPILED_CODE`, `STARTS_A_PROGRAM`).
 
-Another Python is watched too, through `sitecustomize.py`. Its parent notes `CALLS_PYTHON`, and the child
-answers with `STARTED`. If no child answers, the call counts as unseen (`user_models/usage.py`).
+Another Python is watched too, through `sitecustomize.py`, which needs no right to trace system calls.
+Its parent notes `CALLS_PYTHON`, and the child answers with `STARTED`. If no child answers, the call
+counts as unseen (`user_models/usage.py`).
 
 This runs before a user's script, so it imports no module that the script's folder could replace.
 """
