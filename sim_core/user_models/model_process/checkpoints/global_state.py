@@ -42,8 +42,18 @@ def variables(own: Collection[str]) -> dict[Route, Any]:
     """
     found = dict(_counters_of_mesa())
     for name in sorted(own):
-        found.update(_members((name,), sys.modules[name]))
+        if not _is_of_quorumlab(name):
+            found.update(_members((name,), sys.modules[name]))
     return found
+
+
+def _is_of_quorumlab(module: str) -> bool:
+    """Return whether a module is part of quorumlab, which a model imports for `quorumlab.mesa`.
+
+    In a checkout, its files look like the model's own. Its variables hold no state of a run, and those
+    of one release must not be written into another.
+    """
+    return module.partition(".")[0] == "quorumlab"
 
 
 def path_of(route: Route) -> str:
@@ -54,6 +64,8 @@ def path_of(route: Route) -> str:
 def set_variables(values: dict[Route, Any]) -> None:
     """Restore what `variables` returned."""
     for (module, *steps, name), value in values.items():
+        if _is_of_quorumlab(module):  # the checkpoints of 0.5.0 and earlier may have these
+            continue
         owner: Any = importlib.import_module(module)
         for step in steps:
             owner = owner[step] if isinstance(step, int) else _member(owner, step)

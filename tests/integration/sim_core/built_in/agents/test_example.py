@@ -1,6 +1,7 @@
 """The project of `init --example network`. tests/nightly runs it from the wheel."""
 
 import runpy
+import sys
 from pathlib import Path
 
 import pytest
@@ -8,7 +9,10 @@ from rich.console import Console
 
 import quorumlab
 from quorumlab.flows.cli.commands.init import init_project
+from quorumlab.flows.python.model_objects import model_text
+from quorumlab.mesa import AnomalyModel
 from tests.support.docs.pages import ROOT, blocks_of
+from tests.support.own_models.killed_models import check_resumes
 
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
 SMALL = ("experiment.replicates=1", "parameters.nodes=9", "simulation.steps=15")
@@ -57,3 +61,10 @@ def test_init_refuses_and_writes_nothing(options, message):
     with pytest.raises(quorumlab.UserError, match=message):
         init_project(Path(), Console(quiet=True), **options)
     assert set(Path().rglob("*")) == before
+
+
+def test_agents_resume_under_the_name_that_their_runs_have_in_every_release():
+    Path("conf").rename("unused")  # the project has another model
+    text = model_text(AnomalyModel)
+    assert text == "quorumlab.sim_core.models.anomaly.model:AnomalyModel"  # as 0.5.0 has written it
+    check_resumes(text, sys.executable, "parameters.nodes=9", every=4, steps=8)
