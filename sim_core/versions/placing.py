@@ -134,10 +134,12 @@ def position_after(source: Path, begin: int, path: Path, size: int) -> int:
 
 
 def repeated_header(output: Output, source: Path, path: Path) -> int:
-    """Return the length of what a run wrote only because it found no file, if the file has it.
+    """Return how many bytes at the start of a run's addition repeat the header of the user's file.
 
-    That is a byte order mark, or a line of names above numbers. Outside a table, it also takes
-    the run's asking whether the file exists.
+    Each run finds no file in its private copy, so it writes the header that a plain loop writes once.
+    A header is a byte order mark, or a line of names. In a table, numbers below that line are evidence
+    enough. In another file, the line may be a real row, such as "start" in a log. There it is dropped
+    only if the run has asked whether the file exists.
     """
     with source.open("rb") as added, path.open("rb") as file:
         first, second, existing = added.readline(), added.readline(), file.readline()

@@ -6,7 +6,12 @@ another command may have changed the ledger in between.
 
 For example, a user has run `experiment.name=rates` with 5 replicates. The same command is `SAME`, and
 one with 10 replicates is `EXTEND`. One with another seed is a conflict, unless `experiment.keep_old`
-makes it `START_OVER`. `growth` has the rules for that.
+makes it `START_OVER`. `growth` has the rules for that. A failed experiment makes way without that key,
+because a modeller who fixes a mistake repeats the same command, often many times a day.
+
+After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`. It asks only at a
+terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job nobody would see the question,
+and results must not be renamed without consent, so there the conflict stays an error.
 """
 
 from __future__ import annotations

@@ -16,6 +16,7 @@ there is a file `grow_from_cells.py` with `grow` and `RATE = 0.3`. From there on
 3. `cells.py` finds the statement that has defined a function or class. `cell_source.py` gets the text
    of its cell, and `script.py` tells a script from cells.
 4. `definitions.py` writes these definitions, and `values.py` the present values of their variables.
+   Only a random generator is made anew for each run, by `definitions.py`.
    `set_up.py` adds what a script has set in other modules.
 5. `draft.py` executes each statement as it is written, and `outline.py` compares the copy with the
    original. A model whose copy differs is refused.
