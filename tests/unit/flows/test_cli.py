@@ -69,6 +69,7 @@ def test_without_a_token_nothing_is_asked(tmp_path: Path, monkeypatch: pytest.Mo
 def test_damaged_data_file_is_named_with_row_and_column(tmp_path: Path) -> None:
     shutil.copytree(data_set("nsl_kdd"), tmp_path / "nsl-kdd")
     path = tmp_path / "nsl-kdd" / "KDDTest+.txt"
+    path.chmod(0o600)  # the data sets may be read-only
     lines = path.read_text().splitlines()
     cells = lines[6].split(",")
     lines[6] = ",".join([*cells[:4], "n/a", *cells[5:]])
