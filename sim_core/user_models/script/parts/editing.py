@@ -32,7 +32,9 @@ def work_in_a_copy(project: str) -> str:
                 continue
             if entry.is_symlink() and is_inside:
                 target = os.readlink(entry.path)
-                os.symlink(top * target.startswith(project + "/") + target, top + entry.path)
+                if target.startswith(project + "/"):
+                    target = top + target
+                os.symlink(target, top + entry.path)
             elif is_above or (is_inside and entry.is_dir() and not any(map(os.path.exists, marks))):
                 mirror(entry.path)
                 os.chmod(top + entry.path, entry.stat().st_mode if is_inside else 0o700)
