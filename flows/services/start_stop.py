@@ -21,6 +21,7 @@ from __future__ import annotations
 import fcntl
 import os
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -59,6 +60,7 @@ from quorumlab.flows.services.processes import (
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
 from quorumlab.sim_core.system.folders.host_lock import locked_for_this_host
+from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.system.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.execution.shared_ray import (
@@ -260,6 +262,9 @@ def _programs(
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
         "QUORUMLAB_WORKSPACE": str(folder),
     }
+    # Prefect's worker needs this folder, which belongs to whoever has first run one on the machine.
+    if not is_writable(f"{tempfile.gettempdir()}/runner_storage"):
+        worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.server_process", "--host"]
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
     mlflow = [
