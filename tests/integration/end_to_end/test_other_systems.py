@@ -135,7 +135,7 @@ IMPORTER, MADE = os.getpid(), []
 
 class Walkers(mesa.Model):
     def __init__(self, size=1, seed=None):
-        super().__init__(seed=seed)
+        super().__init__(rng=seed)
         MADE.append(self)
         self.size, self.place = size, 0
         self.datacollector = mesa.DataCollector({"place": "place", "made": lambda _: len(MADE)})

@@ -25,6 +25,7 @@ from quorumlab.flows.deployed.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.deployed.prefect_flow import experiment
 from quorumlab.flows.deployed.sweep import compare, quickstart, sweep
 from quorumlab.flows.services.plain_forms import plain_form
+from quorumlab.sim_core.compat.modules import name_before_moves
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
 from tests.support.docs.pages import ROOT
@@ -179,7 +180,7 @@ def test_flow_run_without_an_experiment_has_the_label_of_its_workspace(workspace
 @pytest.mark.parametrize("flow", [sweep, quickstart, compare, benchmark], ids=lambda f: f.name)
 def test_plain_form_starts_empty_and_takes_what_the_signature_takes(flow):
     released = flow.parameters.model_dump_for_openapi()
-    plain = plain_form(released, f"{flow.fn.__module__}.{flow.fn.__name__}")
+    plain = plain_form(released, f"{name_before_moves(flow.fn.__module__)}.{flow.fn.__name__}")
     assert "shares_of_liars" not in plain["properties"]
     for field in plain["properties"].values():
         assert field["description"]
