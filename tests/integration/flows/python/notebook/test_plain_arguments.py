@@ -123,8 +123,9 @@ def test_bad_arguments_are_refused_before_any_work(models, overrides, arguments,
     [((*QUICK, "check_seed=false"), [4]), ((*ONLY_RUNS, "collect.every=2"), [0, 2, 4])],
 )
 def test_a_data_frame_of_the_results_is_that_of_batch_run(words, steps):
-    seed = "seed" if "seed" in signature(BoltzmannWealth.__init__).parameters else "rng"  # Mesa 3.5
-    grid = {"n": [3, 5], "width": 2, "height": 2, seed: [7]}
+    if "n" not in signature(BoltzmannWealth.__init__).parameters:
+        pytest.skip("Mesa 3.5's example takes a scenario, so `batch_run` cannot run this grid")
+    grid = {"n": [3, 5], "width": 2, "height": 2, "seed": [7]}
     ours = pd.DataFrame(run(*words, model=BoltzmannWealth, parameters=grid, steps=4))
     rows = mesa.batch_run(BoltzmannWealth, grid, max_steps=6, data_collection_period=1)
     theirs = pd.DataFrame([row for row in rows if row["Step"] in steps])
