@@ -13,8 +13,8 @@ the project declares. `flows/config/registered.py` has these rules.
     maintenance.py    the schedules `benchmark`, `canary`, `reconcile` and `clean`
 
 For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`. `model_form.py`
-makes the overrides `model=shop parameters.tills=1,2`. `common.py` composes them, `run_names.py` names
-the experiment, and its stages run as the tasks of that same flow run.
+makes the overrides `model=shop parameters.tills=1,2`. `experiment_steps.py` composes them,
+`run_names.py` names the experiment, and its stages run as the tasks of that same flow run.
 
 The entry points are public, and leave out this folder: `quorumlab.flows.sweep.sweep` is the flow
 `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.

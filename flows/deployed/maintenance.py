@@ -15,7 +15,12 @@ from rich.console import Console
 from quorumlab.flows.clean_up import clean_workspace
 from quorumlab.flows.cli.commands.reconcile import reconcile_workspace
 from quorumlab.flows.cli.commands.replay import replay_run
-from quorumlab.flows.deployed.common import compose_for_worker, deployed, run_command, run_composed
+from quorumlab.flows.deployed.experiment_steps import (
+    compose_for_worker,
+    deployed,
+    run_command,
+    run_composed,
+)
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.speed.benchmarks.cases import SCHEDULED_NAMES
 from quorumlab.sim_core.compat.commands import cases_of_suite

@@ -38,7 +38,7 @@ from quorumlab.flows.config.registered import (
     registered_models,
     registration,
 )
-from quorumlab.flows.deployed.common import deployed, run_from_form
+from quorumlab.flows.deployed.experiment_steps import deployed, run_from_form
 from quorumlab.flows.deployed.sweep import (
     MANY,
     MAX_STEPS,

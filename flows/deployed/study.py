@@ -11,7 +11,7 @@ from prefect import flow, get_run_logger
 from prefect.runtime import flow_run
 
 from quorumlab.flows.config.overrides import quoted
-from quorumlab.flows.deployed.common import (
+from quorumlab.flows.deployed.experiment_steps import (
     compose_for_worker,
     deployed,
     prepare_in_flow,

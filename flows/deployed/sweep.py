@@ -19,7 +19,7 @@ from rich.console import Console
 from quorumlab.flows.cli.commands.compare_stored import compare_stored
 from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.registered import WORD, registration
-from quorumlab.flows.deployed.common import deployed, run_command, run_from_form
+from quorumlab.flows.deployed.experiment_steps import deployed, run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called

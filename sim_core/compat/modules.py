@@ -223,7 +223,7 @@ MOVED = {
     # Moved after 0.5.0.
     "quorumlab.sim_core.models": [],
     f"quorumlab.{_EXTERNAL}.host": ["sim_core.user_models.loaded_model"],
-    "quorumlab.flows.deployed": ["flows.deployed.common"],
+    "quorumlab.flows.deployed": ["flows.deployed.experiment_steps"],
     "quorumlab.flows.commands.clean": ["flows.clean_up"],
     f"quorumlab.{_COMPARISON}.over_steps": [f"{_COMPARISON}.early_ends"],
     f"quorumlab.{_COMPARISON}.sweeps.outcomes": [f"{_COMPARISON}.sweeps.two_groups"],
