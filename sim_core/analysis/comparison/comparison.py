@@ -83,6 +83,8 @@ class Comparison:
     """See `Column.is_shifted`."""
     replicates_to_settle: int | None = None
     """See `to_settle`."""
+    family_size: int = 0
+    """The number of tests that `p_adjusted` is adjusted for."""
 
     @property
     def caution(self) -> str:

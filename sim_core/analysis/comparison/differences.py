@@ -21,6 +21,7 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -173,6 +174,21 @@ def holm(p_values: Sequence[float | None]) -> list[float | None]:
     adjusted[order] = np.maximum.accumulate(tested[order] * np.arange(len(tested), 0, -1))
     values = iter(np.minimum(adjusted, 1.0).tolist())
     return [None if p is None else next(values) for p in p_values]
+
+
+class Family(NamedTuple):
+    """The numbers of tests that `holm_with_priority` adjusts for."""
+
+    n_main: int
+    """The tests of the main outcomes, which are adjusted among themselves."""
+    n_all: int
+    """All tests, which is the number for a minor outcome."""
+
+    @classmethod
+    def of(cls, p_values: Sequence[float | None], places: Sequence[int | None]) -> Family:
+        """Count the tests that have a p-value."""
+        tested = [place for p, place in zip(p_values, places, strict=True) if p is not None]
+        return cls(sum(place is not None for place in tested), len(tested))
 
 
 def holm_with_priority(

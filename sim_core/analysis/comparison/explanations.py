@@ -147,10 +147,9 @@ def explanations(report: Report) -> list[str]:
     if not report.n_tests:
         return []
     least = plain(report.smallest.relative * MIN_MEAN)
-    tests = "test" if report.n_tests == 1 else "tests"
     lines = [
         f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
-        f"p: Holm-adjusted for {report.n_tests} {tests}; significant below {report.alpha:g}.",
+        f"p: Holm-adjusted for {report.family}; significant below {report.alpha:g}.",
         "d: effect size. saved: share of the variance that pairing removed.",
     ]
     is_open = any(c.replicates_needed for c in report.comparisons)

@@ -217,8 +217,18 @@ class Report:
 
     @property
     def n_tests(self) -> int:
-        """Number of tests in the Holm correction."""
+        """Number of comparisons that have an adjusted p-value."""
         return sum(c.p_adjusted is not None for c in self.comparisons)
+
+    @property
+    def family(self) -> str:
+        """The number of tests that the p-values are adjusted for, in words.
+
+        It can exceed `n_tests`, because a report for an answer leaves comparisons out.
+        """
+        sizes = [c.family_size for c in self.comparisons if c.p_adjusted is not None] or [0]
+        main = "1 test" if min(sizes) == 1 else f"{min(sizes):,} tests"
+        return main if min(sizes) == max(sizes) else f"{main} ({max(sizes):,} for minor outcomes)"
 
     @property
     def findings(self) -> list[Comparison]:

@@ -37,6 +37,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
 from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT, Caution
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison
+from quorumlab.sim_core.analysis.comparison.differences import Family
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     FINDINGS,
@@ -65,9 +66,9 @@ def smallest_effect_of(column: Column, evidence: Evidence, question: Question) -
 
 
 def judged(
-    column: Column, evidence: Evidence, p: float | None, n_tests: int, question: Question
+    column: Column, evidence: Evidence, p: float | None, family: Family, question: Question
 ) -> Comparison:
-    """Return the verdict with its cautions. `p` is adjusted for a family of `n_tests` tests."""
+    """Return the verdict with its cautions. `p` is adjusted for the tests of `family`."""
     found, part, meaning = evidence.found, evidence.sample, column.meaning
     least = smallest_effect_of(column, evidence, question)
     is_shifted = column.is_shifted(part)
@@ -91,8 +92,8 @@ def judged(
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
     plan = settling = None
     if verdict == Verdict.TOO_FEW:
-        plan = needed(found, least, question.alpha, n_tests)
-        settling = to_settle(found, least, question.alpha, n_tests)
+        plan = needed(found, least, question.alpha, family.n_main)
+        settling = to_settle(found, least, question.alpha, family.n_main)
     # The estimates count measurements, but the user sets replicates, and several may share one.
     runs_per_value = max(column.batch_sizes.get(label, 1) for label in evidence.labels)
     plan, settling = (n and round(n * runs_per_value) for n in (plan, settling))
@@ -112,4 +113,5 @@ def judged(
         column.words,
         is_shifted=is_shifted,
         replicates_to_settle=settling,
+        family_size=family.n_main if column.is_main else family.n_all,
     )

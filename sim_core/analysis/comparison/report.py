@@ -30,9 +30,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.comparison import Comparison
-from quorumlab.sim_core.analysis.comparison.differences import (
-    holm_with_priority,
-)
+from quorumlab.sim_core.analysis.comparison.differences import Family, holm_with_priority
 from quorumlab.sim_core.analysis.comparison.effects import factor_effects
 from quorumlab.sim_core.analysis.comparison.factors import (
     Factor,
@@ -96,15 +94,14 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     adjusted = holm_with_priority(
         [None if drawn else e.found.p for e, drawn in zip(found, are_drawn, strict=True)], ranks
     )
-    # This counts only the tests of the main outcomes. It serves to estimate the replicates needed.
-    n_tests = sum(None not in pair for pair in zip(adjusted, ranks, strict=True))
+    family = Family.of(adjusted, ranks)
     points = points_of(labels, records)
     factors = factors_of(points)
     sweep = None if draws else _sweep(points, records, columns, question)
     comparisons = tuple(
         draws.comparison(column, evidence, smallest_effect_of(column, evidence, question))
         if draws and is_drawn
-        else judged(column, evidence, p, n_tests, question)
+        else judged(column, evidence, p, family, question)
         for (_, column), evidence, p, is_drawn in zip(
             places, found, adjusted, are_drawn, strict=True
         )
@@ -168,10 +165,10 @@ def compare_pairs(
     ranks = [column.place for column, _ in found]
     p_values = [test.p if test.sd or test.difference else None for test in tests]
     adjusted = holm_with_priority(p_values, ranks)
-    n_tests = sum(None not in pair for pair in zip(adjusted, ranks, strict=True))
+    family = Family.of(adjusted, ranks)
     adjusted = [test.p if p is None else p for test, p in zip(tests, adjusted, strict=True)]
     return tuple(
-        judged(*each, p, n_tests, question) for each, p in zip(found, adjusted, strict=True)
+        judged(*each, p, family, question) for each, p in zip(found, adjusted, strict=True)
     )
 
 

@@ -121,7 +121,7 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
         )
         yield Cited(
             f"Differences from {report.baseline} in {metrics} were tested ({tests or 'paired t'} tests) at a family-wise "
-            f"level of {report.alpha:g}, with Holm's correction over {span_of([report.n_tests], 'test')} (Holm 1979). "
+            f"level of {report.alpha:g}, with Holm's correction over {report.family} (Holm 1979). "
             f"Intervals are at {level}, without correction.",
             "Holm 1979",
         )

@@ -7,6 +7,8 @@ import pytest
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import holm_with_priority
+from quorumlab.sim_core.analysis.comparison.explanations import explanations
+from quorumlab.sim_core.methods.sweep.wording import on_comparison
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric
 from tests.support.statistics.courses import LEVELS, SERIES, STEPS, T, rate, runs_with_series
 from tests.support.statistics.sweeps import chosen, grid, report_of, runs_of
@@ -125,6 +127,22 @@ def test_verdicts_are_about_outcomes_and_rows_about_metrics():
     (row,), written = report.rows(), report.to_json()
     assert row["difference"] == pytest.approx(cycle(0, 2)["y"][-1] - cycle(0, 1)["y"][-1])
     assert [each["metric"] for each in written["comparisons_of_expressions"]] == written["outcomes"]
+
+
+def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
+    noise = np.random.default_rng(1).normal(size=(3, 8, 2))
+
+    def model(k, x):  # `copy` repeats `y`, so it is minor
+        y, z = x + noise[x, k]
+        return {"y": y, "z": z, "copy": y}
+
+    report = report_of(runs_of(model, grid(x=[0, 1, 2]), 8), with_verdicts=True)
+    smallest = min((c for c in report.comparisons if c.metric != "copy"), key=lambda c: c.found.p)
+    assert smallest.p_adjusted == pytest.approx(4 * smallest.found.p)  # two points, y and z
+    family = "4 tests (6 for minor outcomes)"
+    assert f"p: Holm-adjusted for {family}; significant below 0.05." in explanations(report)
+    methods = " ".join(map(str, on_comparison(report, has_fixed_size=True)))
+    assert f"correction over {family}" in methods
 
 
 def test_weights_keep_the_error_rate_of_many_outcomes():
