@@ -65,6 +65,8 @@ OPEN_SECTION = re.compile(
     r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set)(\.|=\{)"
 )
+EMPTY_SECTION = re.compile(r"\+*(experiment\.until|comparison\.tradeoff)\.")
+"""Sections that are null by default. Hydra knows none of their keys, so the schema checks those."""
 _times: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
 _seen: list[object] = []
@@ -222,7 +224,12 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
     """
-    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else allow_old_key(w) for w in overrides]
+    return [
+        f"++{word.lstrip('+')}"
+        if OPEN_SECTION.match(word) or EMPTY_SECTION.match(word)
+        else allow_old_key(word)
+        for word in overrides
+    ]
 
 
 def _set(values: Values, override: str) -> bool:

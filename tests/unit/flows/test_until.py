@@ -12,7 +12,7 @@ import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.config.design import UntilConfig
-from quorumlab.sim_core.errors import ExperimentConflict
+from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import warnings_of_runs
 from quorumlab.sim_core.methods.until.stopping import counts_so_far
@@ -52,6 +52,22 @@ def expected(fixed: Any) -> dict[str, int]:
     )
     assert len(set(found.values())) == 2, "points with equal numbers would show little"
     return found
+
+
+@pytest.mark.parametrize(
+    ("section", "keys"),
+    [
+        ("experiment.until", {"metrics": "[f1]", "half_width": "0.03"}),
+        ("comparison.tradeoff", {"cost": "messages", "effect": "f1"}),
+    ],
+)
+def test_keys_of_a_null_section_can_be_set_one_by_one(section, keys):
+    whole = ", ".join(f"{key}: {value}" for key, value in keys.items())
+    apart = [f"{section}.{key}={value}" for key, value in keys.items()]
+    one, other = (compose_experiment(each)[0] for each in (apart, [f"{section}={{{whole}}}"]))
+    assert (one.experiment, one.comparison) == (other.experiment, other.comparison)
+    with pytest.raises(ConfigurationError, match=f"{section}.misspelt"):
+        compose_experiment([*apart, f"{section}.misspelt=1"])
 
 
 def test_points_get_replicates_until_they_are_known(
