@@ -3,7 +3,7 @@
 With `validation.mode=strict`, a run that fails is quarantined. That verdict belongs to this experiment,
 because another one may share the run with other expectations, another horizon or another mode. A broken
 hash chain is different. It means that the stored rows are *damaged*: they are no longer those that the
-run has committed, whoever reads them. So damage is marked on the attempt itself, and no experiment
+run has committed, whichever experiment reads them. So damage is marked on the attempt itself, and no experiment
 counts or reuses its result until `quorumlab replay` has restored it.
 
 `validation/__init__.py` describes the checks.

@@ -12,8 +12,8 @@ folder or a name twice, or whose files do not match their checksums. `is_allowed
 any folder, and `project/.venv`, where the reviewer's environment is built. Git and Python execute what
 they find there.
 
-The checksums show damage. They do not show who made the archive, since whoever changes a file can
-change its checksum too.
+The checksums show damage. They do not show who made the archive, since a person who changes a file
+can change its checksum too.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The models that an operator has registered in `conf/model`, and what a form may set for them.
 
-A form is trusted less than the command line. Whoever has a command line can run any program anyway. But
+A form is trusted less than the command line. A user of the command line can run any program anyway. But
 a form can be filled in by anyone who may start a flow run, and its values are used with the rights of
 Prefect's worker, on that worker's host. A free choice of program or path would let that person execute
 code or read files there (see SECURITY.md).

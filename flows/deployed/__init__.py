@@ -2,7 +2,7 @@
 
 A *deployment* is a flow that is registered with Prefect's server (see `flows/services/register.py`).
 Prefect makes a *form* from the flow's signature and docstring, and may start the flow on a *schedule*.
-Prefect's worker then runs it, in the project's folder. Whoever can open a form is not thereby trusted
+Prefect's worker then runs it, in the project's folder. A user who may open a form need not be trusted
 with a shell, so the values of a form are data: they choose no program, and a file only from those that
 the project declares. `flows/config/registered.py` has these rules.
 

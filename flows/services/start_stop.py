@@ -262,7 +262,7 @@ def _programs(
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
         "QUORUMLAB_WORKSPACE": str(folder),
     }
-    # Prefect's worker needs this folder, which belongs to whoever has first run one on the machine.
+    # Prefect's worker needs this folder, which belongs to the first user who ran one on the machine.
     if not is_writable(f"{tempfile.gettempdir()}/runner_storage"):
         worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.server_process", "--host"]

@@ -17,7 +17,7 @@ MAX_TABLE_ROWS = 1_000_000
 
 
 class UncertaintyConfig(Frozen):
-    """Inputs that nobody knows exactly.
+    """Inputs whose exact values are not known.
 
     Each replicate draws new values for them, and all points get the same draws.
     """

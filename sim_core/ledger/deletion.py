@@ -7,7 +7,7 @@ transactions:
 1. It is marked as quarantined, which keeps any experiment from reusing it (`_withdraw`).
 2. Its rows of steps and results are deleted, and its files are removed.
 
-A kill during the second transaction leaves an attempt that may lack files, but that nobody reuses.
+A kill during the second transaction leaves an attempt that may lack files, but that is never reused.
 That transaction keeps the attempt's own row, empty and with a higher epoch, so a command that still
 has a claim on it can write nothing.
 """

@@ -4,7 +4,7 @@ The ledger says `running` for an experiment whether its command works or was kil
 the two apart, because the system releases it however the command ends. It needs no timeout, which
 would take a slow command for dead, or make the next command wait. Each experiment has two locks:
 
-- Every command that works on the experiment shares the first (`present`). If nobody holds it, a
+- Every command that works on the experiment shares the first (`present`). If no command holds it, a
   `running` experiment is abandoned.
 - The command that simulates the experiment has the second to itself: its *turn*. Two commands of
   one experiment would otherwise change each other's plan and files.

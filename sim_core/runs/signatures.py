@@ -1,8 +1,8 @@
 """Sign the checkpoints whose loading executes code, such as the pickle of a user's model.
 
 People copy workspaces from colleagues, and `resume` must not execute whatever a checkpoint there
-holds. The SHA-256 in the ledger does not help, because whoever changes the file can change the
-ledger too. So each user has a secret key *outside* the workspace:
+holds. The SHA-256 in the ledger does not help, because a person who can change the file can change
+the ledger too. So each user has a secret key *outside* the workspace:
 `~/.local/state/quorumlab/checkpoint.key`, or the file that `QUORUMLAB_CHECKPOINT_KEY_FILE` names.
 It is created on first use.
 

@@ -319,7 +319,7 @@ def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
     from quorumlab.sim_core.user_models.reuse import horizons_in_keys
 
     kind, program = binding_of(settings).kind, name_of(settings.program)
-    if kind != "steps":  # other kinds are told their number of steps
+    if kind != "steps":  # other kinds get their number of steps at the start
         return kind == "program" and bool(settings.checkpoints)
     horizons: set[int] = current_planning_cache().once(
         f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)

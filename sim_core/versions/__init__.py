@@ -1,7 +1,7 @@
 """What happens to a user's files: versions of the project, private copies to run in, and delivery.
 
 A user's model reads and writes files as it likes. If its runs worked in the user's folder, parallel runs
-would overwrite each other's files, an edit would reach the middle of an experiment, and nobody could say
+would overwrite each other's files, an edit would reach the middle of an experiment, and you could not tell
 later which files a result came from. This package prevents all three, and still leaves the outputs where
 a plain loop would leave them.
 

@@ -349,7 +349,7 @@ class Checkout:
             with reading(original) as source, path.open("wb") as target:
                 shutil.copyfileobj(source, target, 2**20)
                 modified_ns = original.stat().st_mtime_ns
-            # The hash of a large original is cached, but holds only if nobody wrote meanwhile.
+            # The hash of a large original is cached, but holds only if the file is unchanged.
             is_steady = stamp_of(original) == self.sources[original]
             sha256 = sha256_of(original if is_steady else path)
             self.first[path] = Content(path.stat().st_size, sha256)

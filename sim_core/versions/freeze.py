@@ -1,6 +1,6 @@
 """Decide which files of a project a version covers, and read them.
 
-Before the first run, nobody knows which files the model will read. So a version covers nearly all of them,
+Before the first run, it is not known which files the model will read. So a version covers nearly all of them,
 and the records of the runs later narrow down which changes count (`use.py`). A file is *covered* if it is
 
 - *required*: the model's code, what that code imports, and what `inputs` declares; or

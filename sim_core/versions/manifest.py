@@ -13,7 +13,7 @@ Its entries have three sources:
 - a pattern for each listed folder from which the run has read, so that a new `b.csv` there is noticed.
 
 `RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
-file has changed in between, nobody knows which content the run saw. It then gets `UNSTEADY`, which equals
+file has changed in between, the run may have seen either content. It then gets `UNSTEADY`, which equals
 no hash, so that no other experiment reuses the run.
 
 `Opened` is the report of the model's process, from which all this is taken.

@@ -10,7 +10,7 @@ makes it `START_OVER`. `growth` has the rules for that. A failed experiment make
 because a modeller who fixes a mistake repeats the same command, often many times a day.
 
 After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`. It asks only at a
-terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job nobody would see the question,
+terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job the question would go unseen,
 and results must not be renamed without consent, so there the conflict stays an error.
 """
 

@@ -27,7 +27,7 @@ Step 4 needs the trial of the model, because the source does not tell two things
 One trial serves all experiments of a version. A trial for each point could double the cost of a sweep.
 A function gets none, because it would take a whole run.
 
-Whoever changes a guess must add a name to `corrections` for the models that it affects. Their runs then
+If you change a guess, you must add a name to `corrections` for the models that it affects. Their runs then
 get new keys, and the stored runs of all other models are still reused.
 """
 

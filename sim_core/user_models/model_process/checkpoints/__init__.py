@@ -2,7 +2,7 @@
 
 With a checkpoint, a run goes on after a kill, a finished run gets more steps, and runs with
 different interventions share one warm-up. A resumed run must give exactly what an uninterrupted run
-gives. Nobody can promise that for arbitrary Python objects, so every restored model is checked, and
+gives. That cannot be guaranteed for arbitrary Python objects, so every restored model is checked, and
 the run starts over if the check fails. A model that cannot be saved or restored therefore loses
 time, but not its results.
 

@@ -12,7 +12,7 @@ Its columns come from agent reporters, from reporters of single classes, and fro
 step are joined by agent.
 
 Tables of agents grow quickly, so by default only their last step is kept. `collect.every=N` keeps
-every Nth and the last. Nobody knows beforehand which step will be the last, so `Members` always
+every Nth and the last. Any step may turn out to be the last, so `Members` always
 keeps the newest step, and drops it when the next one comes unless it is an Nth.
 
 `agents` has only what the model has collected, so that it equals Mesa's own table. What quorumlab reads

@@ -7,7 +7,7 @@ and `os.readlink`. It turns what it sees into *notes*, each a kind and a path. T
 - *Accesses* say what happened to a file: `READ`, `WRITE`, `UPDATE`, `APPEND`, `MISS` and `LIST`. Their
   order tells inputs from outputs, since a file that a run writes before it reads it is no input. A miss
   or a listing counts only if the model's own code has asked, because libraries search in many places.
-- *Uses* say what the result may depend on, whoever has asked (see `_quorumlab_use.py`). They decide
+- *Uses* say what the result may depend on, whichever code has asked (see `_quorumlab_use.py`). They decide
   whether a run is reused after the project has changed, so they err towards too much.
 
 For example, the model's code gets these notes:
