@@ -112,7 +112,7 @@ def freeze(
     whole = _list(project, ignore, unread, made_links)
     listing, declared = whole or _Listing(), _declared(project)
     required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
-    named_inside, named = _named(project, mentions, listing.files | made_links)
+    named_inside, named = _named(project, mentions, listing.files | made_links, made_links)
     outputs = {
         root / name: history.replaced
         for name, history in histories.items()
@@ -125,7 +125,6 @@ def freeze(
         targets = {path: path.resolve() for path in usual | named_inside}
         outputs |= {path: outputs[real] for path, real in targets.items() if real in hidden}
     optional = (usual | named_inside) - outputs.keys()
-    optional = {path for path in optional if made_links.isdisjoint(path.parents)}
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
     files, contents = _read(root, covered, declared)
     for name in (os.path.relpath(path, root) for path in project.edited if path.suffix == ".ipynb"):
@@ -237,14 +236,18 @@ def _declared(project: Project) -> set[Path]:
     return declared
 
 
-def _named(project: Project, mentions: Mentions, listed: set[Path]) -> tuple[set[Path], set[str]]:
+def _named(
+    project: Project, mentions: Mentions, listed: set[Path], made_links: set[Path]
+) -> tuple[set[Path], set[str]]:
     """Return the named files to cover, and the names that each run must check for itself."""
     inside: set[Path] = set()
     sources = (path for path in mentions.sources if not path.is_relative_to(project.root))
     others = {os.path.relpath(path, project.start) for path in sources}
     for name in {*mentions.paths, *map(os.path.expanduser, project.inputs)}:
         path = absolute(name, project.start)
-        files = set(islice(files_at(path), MAX_FILES + 1))
+        # A run does not find the links that earlier runs have made, nor the files behind them.
+        found = (file for file in files_at(path) if made_links.isdisjoint(file.parents))
+        files = set(islice(found, MAX_FILES + 1))
         is_inside = path.is_relative_to(project.root) and not os.path.isabs(name)
         if project.workspace.is_relative_to(path):
             continue

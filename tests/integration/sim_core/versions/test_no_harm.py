@@ -310,3 +310,23 @@ def test_links_that_runs_make_are_no_inputs():
     model = function("os.symlink('../data.txt', f'out/{seed}.link')", "return 1")
     assert [results(model, f"experiment.replicates={n}")[1] for n in (1, 2, 3)] == [0, 1, 2]
     assert len(list(Path("out").glob("*.link"))) == 3
+
+
+def test_files_behind_links_that_runs_make_are_no_inputs():
+    write({"../sets/a.txt": "1", "out/.keep": ""})
+    model = """import os
+class Model:
+    def __init__(self, seed=0):
+        os.symlink("../../sets", f"out/{seed}.set")
+    def step(self):
+        pass
+    def metrics(self):
+        return {"y": 1}
+"""
+    write({"m.py": model})
+    settings = ("m.py:Model", "experiment.name=e", "simulation.steps=4", "checkpoint.every=2")
+    for n in (1, 3):
+        done = command(*settings, f"experiment.replicates={n}")
+        assert done.code == 0, done
+        assert "changed while the experiment ran" not in done.out
+    assert [call("replay", run_id).code for run_id in load("e").runs["run_id"]] == [0, 0, 0]
