@@ -115,4 +115,6 @@ def test_make_target_works(shell: Shell, target: str) -> None:
     if target == "planted-faults":
         shell.require("hash bwrap")
     collect = COLLECT if target.startswith(("test", "soak")) else ""
-    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1 MODELS=2 SEQUENCES=2")
+    # This target installs system packages before it collects. Its own nightly job runs it for real.
+    options = "--dry-run" if target == "test-containers" else ""
+    shell.run(f"{collect}\nmake {options} {target} SCHEDULES=2 FAULTS=1 MODELS=2 SEQUENCES=2")
