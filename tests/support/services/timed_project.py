@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+from contextlib import suppress
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -74,7 +75,12 @@ def files_with(text: str, *folders: Path) -> list[Path]:
     """Return the files that contain a text."""
     files = [path for folder in folders for path in folder.rglob("*") if path.is_file()]
     assert files
-    return [path for path in files if text.encode() in path.read_bytes()]
+    found = []
+    for path in files:
+        with suppress(FileNotFoundError):  # a worker that ends removes its private copy
+            if text.encode() in path.read_bytes():
+                found.append(path)
+    return found
 
 
 def install_plugin(site: Path, code: int) -> None:
