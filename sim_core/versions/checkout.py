@@ -57,6 +57,8 @@ from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 MAX_NEIGHBOURS = 5_000
 """Most entries of a folder above the project that `..` leads to."""
+MAX_LINKS = 40
+"""Most links that Linux follows in one path. More form a circle."""
 LONG_AGO_NS = 10**18
 """The time of change of folders and of access of files, so that a change shows on any clock."""
 CLOCK_TICK_NS = 20_000_000
@@ -168,6 +170,22 @@ class Checkout:
     def was_placed(self, path: Path) -> bool:
         """Return whether each run finds something at a path."""
         return path.name in self._stamps.get(str(path.parent), ())
+
+    def past_new_links(self, path: Path) -> Path:
+        """Return a path without the links that the run has made in the copy.
+
+        After `os.symlink("../north", "data")`, the path `data/a.txt` becomes `../north/a.txt`. Links
+        that every run finds stay in the path, because the user may point them elsewhere.
+        """
+        for _ in range(MAX_LINKS):
+            inside = (part for part in (*path.parents[::-1], path) if self.top in part.parents)
+            link = next(filter(os.path.islink, inside), None)
+            if link is None or stamp_of(link) == self._stamps.get(str(link.parent), {}).get(
+                link.name
+            ):
+                break
+            path = absolute(os.readlink(link), link.parent) / path.relative_to(link)
+        return path
 
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""

@@ -96,6 +96,26 @@ class Opened:
             missed=[name for name, _ in both(self.missed)],
         )
 
+    def past_new_links(self, checkout: Checkout) -> Opened:
+        """Return the same, with the paths to which the run's own links have led.
+
+        Such a link is no part of the project, so a later check would find nothing under its name.
+        """
+
+        def target(path: str) -> str:
+            return str(checkout.past_new_links(Path(path)))
+
+        read = {}
+        for path, stamp in self.read.items():
+            if (real := target(path)) == path:
+                read[path] = stamp
+            elif path in checkout.covered and size_and_time(Path(real)) != stamp:
+                read[path] = stamp  # the run has read the project's file, and replaced it later
+            elif real not in self.written:
+                read[real] = stamp
+        missed, listed = ([*map(target, paths)] for paths in (self.missed, self.listed))
+        return replace(self, read=read, missed=missed, listed=listed)
+
     def has_looked_for(self, path: Path) -> bool:
         """Return whether the run would have noticed a file at a path."""
         return str(path) in self.read or str(path) in self.missed or str(path.parent) in self.listed
@@ -177,6 +197,7 @@ class RunInputs:
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         hashes = {name: found for name, found in hashes.items() if may_have_read(name)}
         patterns: set[str] = set()
+        opened = opened.past_new_links(checkout)
         for text, stamp in {**dict.fromkeys(map(str, opened.absent)), **opened.read}.items():
             if text in checkout.covered:
                 continue

@@ -198,6 +198,30 @@ def test_inputs_widen_a_version_and_ignore_narrows_it(monkeypatch):
     assert results(*model) == ([9], 0)
 
 
+LINKING = """import glob, os
+def f(region):
+    if os.path.lexists("data"):
+        os.remove("data")
+    os.symlink("../x-" + str(region), "data")
+    return sum(float(open(path).read()) for path in {paths})
+"""
+
+
+@pytest.mark.parametrize("has_link", [False, True], ids=["new link", "replaced link"])
+@pytest.mark.parametrize("paths", ['["data/a.txt"]', 'glob.glob("data/*.txt")'])
+def test_file_behind_a_link_that_the_run_has_made_is_an_input(paths, has_link):
+    write({"m.py": LINKING.format(paths=paths), "../x-1/a.txt": "3", "../x-2/a.txt": "7"})
+    if has_link:
+        Path("data").symlink_to("../x-2")
+    model = ("m.py:f", "parameters.region=1")
+    assert results(*model) == ([3], 0)
+    assert results(*model) == ([3], 1)
+    write({"../x-1/a.txt": "5"})
+    assert results(*model) == ([5], 0)
+    write({"../x-1/b.txt": "10"})
+    assert results(*model) == (([15], 0) if "glob" in paths else ([5], 1))
+
+
 @pytest.mark.parametrize("has_git", [True, False])
 def test_private_files_are_hashed_and_not_copied(has_git):
     code = "def f(): return sum(len(open(n).read()) for n in ('.env', 'key.txt', 'link.txt'))"
