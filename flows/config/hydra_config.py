@@ -63,10 +63,9 @@ DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
     r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
-    r"|hydra\.job\.env_set)(\.|=\{)"
+    r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
-EMPTY_SECTION = re.compile(r"\+*(experiment\.until|comparison\.tradeoff)\.")
-"""Sections that are null by default. Hydra knows none of their keys, so the schema checks those."""
+"""Sections whose keys Hydra cannot know: users choose them, or the section is null by default."""
 _times: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
 _seen: list[object] = []
@@ -224,12 +223,7 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
     """
-    return [
-        f"++{word.lstrip('+')}"
-        if OPEN_SECTION.match(word) or EMPTY_SECTION.match(word)
-        else allow_old_key(word)
-        for word in overrides
-    ]
+    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else allow_old_key(w) for w in overrides]
 
 
 def _set(values: Values, override: str) -> bool:

@@ -62,10 +62,12 @@ def expected(fixed: Any) -> dict[str, int]:
     ],
 )
 def test_keys_of_a_null_section_can_be_set_one_by_one(section, keys):
-    whole = ", ".join(f"{key}: {value}" for key, value in keys.items())
+    entries = [f"{key}: {value}" for key, value in keys.items()]
     apart = [f"{section}.{key}={value}" for key, value in keys.items()]
-    one, other = (compose_experiment(each)[0] for each in (apart, [f"{section}={{{whole}}}"]))
-    assert (one.experiment, one.comparison) == (other.experiment, other.comparison)
+    whole, _ = compose_experiment([f"{section}={{{', '.join(entries)}}}"])
+    for overrides in (apart, [apart[0], f"{section}={{{entries[1]}}}"]):
+        found, _ = compose_experiment(overrides)
+        assert (found.experiment, found.comparison) == (whole.experiment, whole.comparison)
     with pytest.raises(ConfigurationError, match=f"{section}.misspelt"):
         compose_experiment([*apart, f"{section}.misspelt=1"])
 
