@@ -78,21 +78,22 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     if report.is_sweep and report.sweep is not None:
         return answer_of_sweep(report, report.sweep, further)
     rest = () if report.tornados else report.beside_rankings.comparisons
-    findings = most_significant([c for c in rest if _is_told(c)], limit)
+    told = [c for c in rest if _is_told(c)]
+    findings = most_significant(told, limit)
     leading, more = _leading_rankings(report)
     tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     statements = [stated(Claim(each.sentence), each.cautions) for each in report.tornados[:limit]]
     statements += tradeoff if is_priced else []
     statements += [*map(of_ranking, leading), *more, *([] if is_priced else tradeoff)]
-    statements += [] if report.tornados else _other_metrics(report, findings)
+    statements += [] if report.tornados else _other_metrics(report, told)
     sweep = report.sweep
     if sweep is not None and len(sweep.layout.factors) > 1:
         ranked = [r for r in sweep.responses if r.metric in [*report.best][:1] and r.shown]
         statements += [of_response(sweep, r, sentences.on_response(sweep, r)) for r in ranked]
     statements += map(_of_comparison, _by_metric(findings, report))
     is_part = len(rest) < len(report.comparisons)
-    untold = [c for c in rest if _is_told(c) and c not in findings]
+    untold = [c for c in told if c not in findings]
     if untold:
         noun = "differences" if len(untold) > 1 else "difference"
         counted = f"{len(untold):,} more {noun}"

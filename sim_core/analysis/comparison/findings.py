@@ -221,14 +221,21 @@ class Report:
         return sum(c.p_adjusted is not None for c in self.comparisons)
 
     @property
-    def family(self) -> str:
-        """The number of tests that the p-values are adjusted for, in words.
+    def family_sizes(self) -> tuple[int, int]:
+        """The numbers of tests that the main and the minor outcomes are adjusted for.
 
-        It can exceed `n_tests`, because a report for an answer leaves comparisons out.
+        They can exceed `n_tests`, because a report for an answer leaves comparisons out.
         """
-        sizes = [c.family_size for c in self.comparisons if c.p_adjusted is not None] or [0]
-        main = "1 test" if min(sizes) == 1 else f"{min(sizes):,} tests"
-        return main if min(sizes) == max(sizes) else f"{main} ({max(sizes):,} for minor outcomes)"
+        every = (*self.comparisons, *self.of_expressions)
+        sizes = [c.family_size for c in every if c.p_adjusted is not None] or [0]
+        return min(sizes), max(sizes)
+
+    @property
+    def family(self) -> str:
+        """The `family_sizes` in words."""
+        main, minor = self.family_sizes
+        tests = "1 test" if main == 1 else f"{main:,} tests"
+        return tests if main == minor else f"{tests} ({minor:,} for minor outcomes)"
 
     @property
     def findings(self) -> list[Comparison]:
@@ -248,7 +255,7 @@ class Report:
             "baseline": self.baseline,
             "alpha": self.alpha,
             "correction": "holm",
-            "family": self.n_tests,
+            "family": self.family_sizes[0],
             "power": POWER,
             "smallest_effect": {
                 "relative": self.smallest.relative,

@@ -143,6 +143,18 @@ def test_legend_and_methods_name_the_tests_that_a_p_value_is_adjusted_for():
     assert f"p: Holm-adjusted for {family}; significant below 0.05." in explanations(report)
     methods = " ".join(map(str, on_comparison(report, has_fixed_size=True)))
     assert f"correction over {family}" in methods
+    assert report.to_json()["family"] == 4
+
+
+def test_metric_with_weaker_differences_is_named_among_those_that_differ():
+    noise = np.random.default_rng(1).normal(size=(9, 20, 3))
+
+    def model(k, x):
+        weak, strong, stronger = noise[x, k] + (x > 0) * np.array([3, 30, 60])
+        return {"weak": weak, "strong": strong, "stronger": stronger}
+
+    texts = said(runs_of(model, grid(x=range(9)), 20), with_verdicts=True, baseline="x-0")
+    assert texts[0] == "the points differ in weak, strong and stronger"
 
 
 def test_weights_keep_the_error_rate_of_many_outcomes():
