@@ -48,6 +48,8 @@ READ, WRITE, UPDATE, APPEND, MISS, LIST = "r", "w", "+", "a", "m", "l"
 FOREIGN = (
     "<",
     os.path.dirname(os.__file__),
+    # The zipped standard library is in `sys.path`, so `importlib.metadata` tries to open it.
+    "{}/python{}{}.zip".format(os.path.dirname(os.path.dirname(os.__file__)), *sys.version_info),
     os.path.dirname(os.path.dirname(__file__)),
     *(os.path.expanduser(f"~/{name}/matplotlib") for name in (".cache", ".config")),
 )
