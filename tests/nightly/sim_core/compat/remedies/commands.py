@@ -6,6 +6,7 @@ import subprocess
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from textwrap import dedent
 
 import pytest
@@ -52,6 +53,8 @@ class Release:
     package: Path
     module: str
     warm: WarmPython
+    temporary: str
+    """Its TMPDIR. 0.3.0 locks a new private copy too late, so another test could remove that copy."""
 
     def __call__(self, command, code=0, **variables):
         main = f"import sys; del sys.path[0]; from {self.module} import main; main()"
@@ -60,7 +63,7 @@ class Release:
     def python(self, source, *arguments, code=0, **variables):
         """Execute a script that imports the release as `quorumlab`."""
         with own_environment():
-            environment = os.environ | {"COLUMNS": str(WIDE), **variables}
+            environment = os.environ | {"COLUMNS": str(WIDE), "TMPDIR": self.temporary} | variables
         pipes = {
             "stdin": subprocess.DEVNULL,
             "stdout": subprocess.PIPE,
@@ -83,10 +86,12 @@ def released(commit, folder, package="deployments/package", module="quorumlab.fl
         pytest.skip(f"needs the whole history: {packed.stderr.decode()}")
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
     package = folder / package
-    with own_environment():
-        warm = WarmPython(PRELOAD.format(package=str(package), module=module), os.environ)
-    with closing(warm):
-        yield Release(package, module, warm)
+    with TemporaryDirectory() as temporary:
+        with own_environment():
+            preload = PRELOAD.format(package=str(package), module=module)
+            warm = WarmPython(preload, os.environ | {"TMPDIR": temporary})
+        with closing(warm):
+            yield Release(package, module, warm, temporary)
 
 
 def today(command, code=0, **variables):

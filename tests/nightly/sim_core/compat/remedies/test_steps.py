@@ -20,7 +20,6 @@ from tests.support.commands.projects import write
 from tests.support.commands.shell import Shell
 from tests.support.docs.pages import ROOT
 from tests.support.services.ports import free_port
-from tests.support.services.refusing_proxy import PROXY
 from tests.support.services.workspace_services import Services
 
 __all__ = ["wheel"]
@@ -28,6 +27,8 @@ MODEL = {"m.py": "def f(x=7): return {'y': x}"}
 RUN = f"run --model m.py:f {ONCE}"
 REGISTER = ("-m", "quorumlab.flows.services.register")
 WORKER = {"QUORUMLAB_OVERRIDES": "executor=inline tracking=off validation=off output.plots=false"}
+OBSOLETE_FIELD = "shares_of_liars"
+"""The form `sweep` of 0.5.0 has it, and that of today does not."""
 KILLED = """
 import os
 from quorumlab.flows.cli.main import main
@@ -62,6 +63,10 @@ def own_server(tmp_path, monkeypatch):
         monkeypatch.setenv("PREFECT_HOME", str(tmp_path / "prefect"))
         monkeypatch.setenv("DO_NOT_TRACK", "true")
         yield lambda kind: call_prefect(f"{url}/{kind}/filter", json={}).raise_for_status().json()
+
+
+def fields_of(deployment):
+    return deployment["parameter_openapi_schema"]["properties"]
 
 
 def started(program, *names):
@@ -111,29 +116,25 @@ def test_pip_upgrades_an_installed_release(wheel, tmp_path):
 
 
 @pytest.mark.timeout(1200)
-def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, project, pytestconfig):
+def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v050, project):
+    """The `up` of releases before 0.5.0 makes outside requests, so no test may start it."""
     write(MODEL)
     old, new = (
-        Program(project, WORKER | {"PYTHONPATH": str(v030.package)}),
+        Program(project, WORKER | {"PYTHONPATH": str(v050.package)}),
         Program(project, WORKER),
     )
     try:
-        services, before = started(old, "prefect", "mlflow", "dashboard")
-        assert "Ray" not in services.entries
-        assert before["sweep"]["global_concurrency_limit"]["limit"] == 1
+        services, before = started(old, "prefect", "mlflow", "dashboard", "ray")
+        assert OBSOLETE_FIELD in fields_of(before["sweep"])
         assert old.run("down").returncode == 0
-        (refused,) = pytestconfig.stash[
-            PROXY
-        ].take_requests()  # that release asks for types of pools
-        assert refused.startswith("CONNECT raw.githubusercontent.com:")
 
         services, after = started(new, "prefect", "mlflow", "dashboard", "ray")
         assert after["sweep"]["id"] == before["sweep"]["id"]
-        assert after["sweep"]["global_concurrency_limit"]["limit"] == 4
+        assert OBSOLETE_FIELD not in fields_of(after["sweep"])
         done = new.run(
             *words_of(f"{RUN} executor=auto executor.min_nodes=1 experiment.replicates=4")
         )
-        assert "shared through quorumlab up" in done.stdout, done
+        assert "shared through quorumlab up" in " ".join(done.stdout.split()), done
         assert values("y") == [7] * 4
 
         flow = "import prefect; prefect.flow(lambda: 1, flow_run_name='mine', name='own')()"
@@ -151,20 +152,16 @@ def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, projec
         new.run("down")
 
 
-def test_register_renews_the_deployments_of_an_own_server(
-    v030, own_server, tmp_path, monkeypatch, pytestconfig
-):
+def test_register_renews_the_deployments_of_an_own_server(v050, own_server, tmp_path, monkeypatch):
     def form():
-        (found,) = (each for each in own_server("deployments") if each["name"] == "mine")
-        return found["parameter_openapi_schema"]["properties"]
+        (found,) = (each for each in own_server("deployments") if each["name"] == "sweep")
+        return fields_of(found)
 
     write(MODEL | {"conf/model/mine.yaml": "program: m.py:f"})
-    execute("python", *REGISTER, PYTHONPATH=str(v030.package))
-    (refused,) = pytestconfig.stash[PROXY].take_requests()  # that release asks for types of pools
-    assert refused.startswith("CONNECT raw.githubusercontent.com:")
-    assert "seeds" not in form()
+    execute("python", *REGISTER, PYTHONPATH=str(v050.package))
+    assert OBSOLETE_FIELD in form()
     execute("python", *REGISTER)
-    assert "seeds" in form()
+    assert OBSOLETE_FIELD not in form()
 
     monkeypatch.chdir(shutil.copytree(".", tmp_path / "moved"))
     assert "--replace" in execute("python", *REGISTER, code=2)

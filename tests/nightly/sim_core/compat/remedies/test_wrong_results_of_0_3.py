@@ -231,8 +231,8 @@ def test_compare_finds_the_slowdown_in_reports_of_three_samples(v030):
         """
         from pathlib import Path
         from rich.console import Console
-        from quorumlab.flows.speed.benchmarks.measuring import Case, measure
-        from quorumlab.flows.speed.benchmarks.reports import write_report
+        from quorumlab.flows.benchmarks.measuring import Case, measure
+        from quorumlab.flows.benchmarks.reports import write_report
 
         for file, scale in (("old.json", 1), ("new.json", 100)):
             times = iter([1.0, 1.0, 1.3, 0.9])
