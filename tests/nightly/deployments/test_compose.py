@@ -56,8 +56,10 @@ def test_sweep_is_carried_out_with_its_ledger_in_postgresql(composed: Composed) 
     runs = query(composed, "quorumlab", "SELECT state, steps FROM run")
     assert runs == [("finished", 5)] * 4
     composed.run("worker", "quorumlab", "verify", "composed")
-    flow_runs = query(composed, "prefect", "SELECT name, state_type FROM flow_run")
-    assert ("composed", "COMPLETED") in flow_runs
+    states = (
+        "SELECT state_type FROM flow_run JOIN flow ON flow.id = flow_id WHERE flow.name = 'sweep'"
+    )
+    assert query(composed, "prefect", states) == [("COMPLETED",)]
     assert query(composed, "mlflow", "SELECT DISTINCT status FROM runs") == [("FINISHED",)]
     assert list(Path(composed.places["/artifacts"]).rglob("report.html"))
 

@@ -141,8 +141,8 @@ def test_runs_of_a_killed_publication_are_ended_or_the_reason_is_given(program, 
     program.run(*SWEEP)
     (program.workspace / "mlflow.running-0").write_text("damaged")
     advice = program.run("status").stdout.rpartition("To stop that, delete ")[2]
-    assert (
-        list(states(program.workspace / "mlflow.db").values()) == ["KILLED"] * 2
-    )  # a point and its parent
+    # The fault kills the publisher at its first point, and then the driver, which takes over. So
+    # there are the parent and two runs of that point.
+    assert list(states(program.workspace / "mlflow.db").values()) == ["KILLED"] * 3
     Path(advice.strip()).unlink()
     assert "MLflow" not in program.run("status").stdout
