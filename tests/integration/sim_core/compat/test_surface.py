@@ -16,7 +16,7 @@ RELEASES = {
     f.stem: yaml.load(f.read_text(), yaml.CSafeLoader)
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
-NEWEST = "0f18191e"
+NEWEST = "f09cddcb"
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",

@@ -23,18 +23,19 @@ from tests.integration.sim_core.compat.releases.used_project import (
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
 from tests.support.commands.inline import call
 
-N_REPEATED = {"cb6c1a75": 28, "e0139dfc": 34, "0f18191e": 34}
+N_REPEATED = {"cb6c1a75": 28, "e0139dfc": 34, "0f18191e": 34, "f09cddcb": 34}
 """By release, the runs to repeat: 20 of the calibration, and all others of its archive."""
+AT_NIGHT = (("0f18191e", "postgresql"), ("f09cddcb", "postgresql"))
+"""These releases have the schema of 0.4.0, so the cases with SQLite cover most of what is new."""
 of_each_release = pytest.mark.parametrize("release", N_REPEATED)
 on_both = pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 of_each_release_on_both = pytest.mark.parametrize(
     ("release", "database"),
     [
-        pytest.param(*case, marks=[pytest.mark.nightly] * (case == ("0f18191e", "postgresql")))
+        pytest.param(*case, marks=pytest.mark.nightly if case in AT_NIGHT else ())
         for case in product(N_REPEATED, ("sqlite", "postgresql"))
     ],
 )
-"""0.5.0 has the schema of 0.4.0, and its files are the same with both databases."""
 
 
 @pytest.fixture
@@ -86,7 +87,8 @@ def results(reading: Reading) -> Reading:
 
 def expect_whole(expected: dict) -> None:
     """Where a later command changed what the release showed, the earlier value may be back."""
-    assert expected["last"].keys() >= LAST_COMMANDS.keys() - {each.name for each in WITH_AGENTS}
+    added_later = {"policies", *(each.name for each in WITH_AGENTS)}
+    assert expected["last"].keys() >= LAST_COMMANDS.keys() - added_later
     for name, last in expected["last"].items():
         if name != "coarse" or "f1" in last["runs"]:  # 0.3.0 erased its results, see below
             assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
@@ -137,6 +139,14 @@ def test_extension_reuses_the_runs_of_a_longer_experiment(used):
         said = used.call("resume", name, f"simulation.steps={steps}")
         assert f"({len(ended['runs']['run_id'])} reused)" in said
         assert differences(read(name), results(ended)) == {}, name
+
+
+@in_their_environment
+@pytest.mark.parametrize("release", ["f09cddcb"])
+def test_new_policy_starts_from_the_stored_warm_up(used):
+    said = used.call("run", *LAST_COMMANDS["policies"].arguments[1:], "intervention.price=2,3,4")
+    assert "(4 reused)" in said
+    assert "8 steps simulated, 16 shared" in said  # two seeds, with 8 of 12 steps before the change
 
 
 @pytest.mark.parametrize("release", ["0f18191e"])

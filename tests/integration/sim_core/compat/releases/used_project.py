@@ -118,6 +118,7 @@ class Command(NamedTuple):
 
 NETWORK = "run simulation.nodes=6"
 STOCK = "run -m --model stock.py:Stock parameters.price=1,2"
+POLICIES = "run -m --model stock.py:Stock simulation.steps=12 checkpoints=true intervention.step=8"
 DIARY = "run --model diary.py:Diary"
 DESK = "--model desk.py:simulate"
 TARIFF = "run --model tariff.py:simulate"
@@ -162,6 +163,8 @@ HISTORY = (
     # Fewer steps with more detail.
     Command("coarse", f"{NETWORK} experiment.seed=3 simulation.steps=12"),
     Command("detailed", f"{NETWORK} experiment.seed=3 simulation.steps=3 ledger.detail=all"),
+    # Recorded from 0.6.0 on. The checkpoints of its warm-up stay for later policies.
+    Command("policies", f"{POLICIES} intervention.price=2,3"),
     # From `fresh=true` on, new experiments of all models in the project get other run keys.
     Command("stale", TARIFF),
     Command("fresh", f"{TARIFF} fresh=true", rate="2"),
