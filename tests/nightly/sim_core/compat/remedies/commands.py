@@ -6,7 +6,6 @@ import subprocess
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from textwrap import dedent
 
 import pytest
@@ -53,8 +52,7 @@ class Release:
     package: Path
     module: str
     warm: WarmPython
-    temporary: str
-    """Its TMPDIR. 0.3.0 locks a new private copy too late, so another test could remove that copy."""
+    variables: dict[str, str]
 
     def __call__(self, command, code=0, **variables):
         main = f"import sys; del sys.path[0]; from {self.module} import main; main()"
@@ -63,7 +61,7 @@ class Release:
     def python(self, source, *arguments, code=0, **variables):
         """Execute a script that imports the release as `quorumlab`."""
         with own_environment():
-            environment = os.environ | {"COLUMNS": str(WIDE), "TMPDIR": self.temporary} | variables
+            environment = os.environ | {"COLUMNS": str(WIDE), **self.variables, **variables}
         pipes = {
             "stdin": subprocess.DEVNULL,
             "stdout": subprocess.PIPE,
@@ -79,19 +77,21 @@ class Release:
 
 
 @contextmanager
-def released(commit, folder, package="deployments/package", module="quorumlab.flows.cli.main"):
+def released(
+    commit, folder, package="deployments/package", module="quorumlab.flows.cli.main", **variables
+):
     """Unpack a release and yield it. It uses today's libraries, and `module` is its command."""
     packed = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
     if packed.returncode:
         pytest.skip(f"needs the whole history: {packed.stderr.decode()}")
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
     package = folder / package
-    with TemporaryDirectory() as temporary:
-        with own_environment():
-            preload = PRELOAD.format(package=str(package), module=module)
-            warm = WarmPython(preload, os.environ | {"TMPDIR": temporary})
-        with closing(warm):
-            yield Release(package, module, warm, temporary)
+    with own_environment():
+        warm = WarmPython(
+            PRELOAD.format(package=str(package), module=module), os.environ | variables
+        )
+    with closing(warm):
+        yield Release(package, module, warm, variables)
 
 
 def today(command, code=0, **variables):

@@ -1,5 +1,7 @@
 """Each test lets a release make a fault, and then follows docs/releases/ with today's code."""
 
+from tempfile import TemporaryDirectory
+
 import pytest
 
 from tests.nightly.sim_core.compat.remedies.commands import released
@@ -29,7 +31,11 @@ def v040(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def v030(tmp_path_factory):
-    with released("cb6c1a75", tmp_path_factory.mktemp("release")) as release:
+    # It locks a new private copy too late, so in a shared TMPDIR another test could remove the copy.
+    with (
+        TemporaryDirectory() as own,
+        released("cb6c1a75", tmp_path_factory.mktemp("release"), TMPDIR=own) as release,
+    ):
         yield release
 
 
