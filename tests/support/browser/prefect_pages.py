@@ -57,7 +57,9 @@ class Form:
 
     def choose(self, name: str, value: str) -> None:
         """Choose an option of a parameter, and close the list."""
-        self.field(name).get_by_role("button", name="Select").click()
+        button = self.field(name).get_by_role("button", name="Select")
+        button.focus()  # right after typing into another field, a click alone does not open the list
+        button.click()
         self._page.get_by_role("option", name=value, exact=True).click()
         self._page.keyboard.press("Escape")
         expect(self._page.get_by_role("option")).to_have_count(0)
