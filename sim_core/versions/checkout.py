@@ -180,9 +180,7 @@ class Checkout:
         for _ in range(MAX_LINKS):
             inside = (part for part in (*path.parents[::-1], path) if self.top in part.parents)
             link = next(filter(os.path.islink, inside), None)
-            if link is None or stamp_of(link) == self._stamps.get(str(link.parent), {}).get(
-                link.name
-            ):
+            if link is None or self._has_its_stamp(link):
                 break
             path = absolute(os.readlink(link), link.parent) / path.relative_to(link)
         return path
@@ -386,6 +384,10 @@ class Checkout:
             self._stamps[folder].pop(name, None)
         else:
             self._stamps[folder][name] = stamp
+
+    def _has_its_stamp(self, path: Path) -> bool:
+        """Return whether an existing entry is still the one that was placed."""
+        return stamp_of(path) == self._stamps.get(str(path.parent), {}).get(path.name)
 
     def _is_as_placed(self) -> bool:
         """Return whether every file and folder has its stamp, as after most runs."""

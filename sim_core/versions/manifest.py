@@ -12,6 +12,8 @@ Its entries have three sources:
 - paths that the code or the parameters name, because compiled readers open their files unobserved;
 - a pattern for each listed folder from which the run has read, so that a new `b.csv` there is noticed.
 
+A file that the run reaches through a link of its own making is listed under the link's target.
+
 `RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
 file has changed in between, the run may have seen either content. It then gets `UNSTEADY`, which equals
 no hash, so that no other experiment reuses the run.
