@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.support.commands.inline import call, own_environment
-from tests.support.commands.program import Program, kill_everything
+from tests.support.commands.program import Program
 
 EXPERIMENT = [
     *("run", "experiment.name=smoke", "experiment.replicates=3", "simulation.steps=300"),
@@ -23,9 +23,7 @@ def test_a_killed_experiment_resumes_and_ends_as_if_undisturbed(tmp_path: Path) 
             here = "executor=inline", "validation=off", f"workspace={undisturbed.workspace}"
             assert call(*EXPERIMENT, *here).code == 0
 
-        command = killed.start(*EXPERIMENT, "executor=processes", "executor.num_cpus=1")
-        killed.wait_for(command, lambda: killed.query("SELECT count(*) FROM block") > [(50,)])
-        kill_everything(command)
+        killed.kill_at("commit.after", 4, *EXPERIMENT, "executor=processes", "executor.num_cpus=1")
         assert killed.run("resume", "smoke").returncode == 0
         with own_environment():
             verified = call("verify", "smoke", "--workspace", str(killed.workspace))
@@ -34,7 +32,9 @@ def test_a_killed_experiment_resumes_and_ends_as_if_undisturbed(tmp_path: Path) 
         killed.stop_all()
 
     runs = killed.summary()["runs"]
-    assert any(run["resumed_from_step"] for run in runs)
+    # The kill has left four segments of 50 steps, and none of them is simulated again.
+    assert sum(run["resumed_from_step"] for run in runs) == 4 * 50
+    assert sum(run["steps_executed"] for run in runs) == 3 * 300 - 4 * 50
     assert [run["ledger_head"] for run in runs] == [
         run["ledger_head"] for run in undisturbed.summary()["runs"]
     ]

@@ -16,8 +16,7 @@ from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.services import prefect_server
 from quorumlab.flows.services.prefect_server import begin_server, logged_in, use_server
 from tests.support.commands.children import command_after, is_child
-from tests.support.commands.program import Program, call_prefect
-from tests.support.faults.experiment import is_stopped
+from tests.support.commands.program import Program, call_prefect, is_stopped
 
 PASSWORD = "admin:known-to-the-test"
 

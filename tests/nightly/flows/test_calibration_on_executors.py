@@ -18,10 +18,8 @@ def test_kills_and_ray_give_the_same_file(program, monkeypatch, model, noise):
     expected = posterior("fit")
     shutil.rmtree("workspace")
     arguments = ("calibrate", "--model", f"m.py:{model}", "experiment.name=fit", *FIT, noise)
-    program.environment["QUORUMLAB_FAULT"] = "commit.rows:6:kill"
     for _ in range(2):
-        assert program.run(*arguments, "calibrate.runs=700", "executor=processes").returncode < 0
-    del program.environment["QUORUMLAB_FAULT"]
+        program.kill_at("commit.rows", 150, *arguments, "calibrate.runs=700", "executor=processes")
     done = program.run(*arguments, "calibrate.runs=700", "executor=ray_local")
     assert done.returncode == 0, done.stderr
     assert (program.workspace / "experiments/fit/posterior.csv").read_bytes() == expected

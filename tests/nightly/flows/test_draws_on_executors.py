@@ -22,9 +22,7 @@ def test_executors_and_a_kill_give_the_same_runs(program, monkeypatch):
         *MODEL, DRAWN, "experiment.replicates=30", "workspace=workspace", name="inline"
     ).runs
     shutil.rmtree("workspace")
-    program.environment["QUORUMLAB_FAULT"] = "commit.rows:3:kill"
-    assert program.run(*arguments, "executor=processes").returncode != 0
-    del program.environment["QUORUMLAB_FAULT"]
+    program.kill_at("commit.rows", 10, *arguments, "executor=processes")
     done = program.run(*arguments, "executor=ray_local")
     assert done.returncode == 0, done.stderr
     found = program.summary()["runs"]

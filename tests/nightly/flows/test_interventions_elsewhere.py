@@ -55,11 +55,7 @@ def _project(program, monkeypatch):
 @pytest.mark.parametrize("model", ["market.py:Market", "large.py:Large"])
 def test_kill_on_processes_and_the_rest_on_ray(program, model):
     arguments = ("run", "-m", "--model", model, *TAXES[3:], *QUIET, "checkpoints=true")
-    # The start-up module that plants the fault cannot be saved, so the model must not load it.
-    arguments += ("hydra.job.env_set.PYTHONPATH=.",)
-    program.environment["QUORUMLAB_FAULT"] = "commit.after:2:kill"
-    assert program.run(*arguments, "executor=processes").returncode != 0
-    del program.environment["QUORUMLAB_FAULT"]
+    program.kill_at("commit.after", 2, *arguments, "executor=processes")
     done = program.run(*arguments, "executor=ray_local")
     assert done.returncode == 0, done.stderr
     runs = program.summary()["runs"]

@@ -11,7 +11,7 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -148,6 +148,22 @@ class Program:
         self.started.append(process)
         return process
 
+    def kill_at(self, point: str, call: int, *argv: str) -> None:
+        """Run an experiment up to a fault point of its driver, and kill all its processes there.
+
+        For example, `kill_at("commit.after", 2, "run", ...)` leaves exactly two segments in the
+        ledger, on a machine of any speed. That needs two things. The driver stops itself, because it
+        could finish while a test watches the ledger. And each segment gets its own transaction,
+        because the clock would otherwise decide how many of them share one.
+        """
+        fault = {"QUORUMLAB_FAULT": f"{point}:{call}:stop", "QUORUMLAB_FAULT_ONLY_HERE": "1"}
+        faulty = replace(self, environment=self.environment | fault)
+        process = faulty.start(*argv, "ledger.segments_at_once=1")
+        try:
+            self.wait_for(process, lambda: is_stopped(process))
+        finally:
+            kill_everything(process)
+
     def stop_all(self) -> None:
         """Stop all started processes that are still running."""
         for process in self.started:
@@ -193,6 +209,14 @@ def _query_postgresql(url: str, statement: str) -> list[tuple[Any, ...]]:
             return connection.execute(statement.encode()).fetchall()
         except psycopg.errors.UndefinedTable:
             return []
+
+
+def is_stopped(process: subprocess.Popen[str]) -> bool:
+    """Return whether a process is suspended."""
+    try:
+        return psutil.Process(process.pid).status() == psutil.STATUS_STOPPED
+    except psutil.NoSuchProcess:  # `wait_for` then shows its output
+        return False
 
 
 def kill_everything(process: subprocess.Popen[str]) -> None:

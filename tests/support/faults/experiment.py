@@ -9,8 +9,6 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-import psutil
-
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
 from quorumlab.sim_core.ledger.tables import BLOCKS
@@ -59,14 +57,6 @@ def end_with(program: Program, faults: str, *overrides: str) -> tuple[int, str]:
     process = start_with(program, faults, *overrides)
     _, errors = process.communicate(timeout=1_000)
     return process.returncode, errors
-
-
-def is_stopped(process: subprocess.Popen[str]) -> bool:
-    """Return whether a process is suspended."""
-    try:
-        return psutil.Process(process.pid).status() == psutil.STATUS_STOPPED
-    except psutil.NoSuchProcess:  # `wait_for` then shows its output
-        return False
 
 
 def expected_heads(*overrides: str) -> dict[str, str]:

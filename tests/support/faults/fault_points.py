@@ -5,7 +5,8 @@
 makes the third call of `fault_point("commit.rows")` in a process kill it. A fourth part names a file: the
 fault happens only while it does not exist, and makes it, so that it happens once among all
 processes. Call 0 is each of them. Several faults are separated by commas. Programs that tests start load
-this file, see `tests/support/faults/startup`.
+this file, see `tests/support/faults/startup`. With QUORUMLAB_FAULT_ONLY_HERE=1, the programs that they
+start in turn do not.
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ def _delay() -> None:
 ACTIONS: dict[str, Callable[[], object]] = {
     "kill": lambda: os.kill(os.getpid(), signal.SIGKILL),
     "interrupt": lambda: os.kill(os.getpid(), signal.SIGINT),
-    "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP),
+    # After `os.kill`, this thread would go on until the main thread has taken the signal.
+    "stop": lambda: signal.raise_signal(signal.SIGSTOP),
     "full": lambda: _fail(errno.ENOSPC),
     "broken": lambda: _fail(errno.EIO),
     "hang": lambda: threading.Event().wait(),

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import psutil
 
-from tests.support.commands.program import Program
-from tests.support.faults.experiment import command, is_stopped, start_with
+from tests.support.commands.program import Program, is_stopped
+from tests.support.faults.experiment import command, start_with
 
 STEPS = 600  # segments of more than fit into a socket: the worker is not done before the signal
 OPTIONS = (

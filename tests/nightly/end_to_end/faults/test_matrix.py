@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.commands.program import Program
+from tests.support.commands.program import Program, is_stopped
 from tests.support.faults.experiment import (
     assert_nothing_torn,
     assert_undisturbed,
@@ -16,7 +16,6 @@ from tests.support.faults.experiment import (
     end_with,
     expected_heads,
     heads,
-    is_stopped,
     resume,
     start_with,
 )

@@ -16,9 +16,10 @@ from tests.support.commands.program import (
     PrefectServer,
     Program,
     call_prefect,
+    is_stopped,
     kill_everything,
 )
-from tests.support.faults.experiment import assert_undisturbed, command, is_stopped
+from tests.support.faults.experiment import assert_undisturbed, command
 from tests.support.hosts.network import wait_until
 from tests.support.services.deployments import Service
 from tests.support.services.mlflow_server import start_mlflow

@@ -10,7 +10,6 @@ import quorumlab
 from tests.integration.end_to_end.story.conftest import services_of
 from tests.integration.end_to_end.story.test_story import ended, next_night, run
 from tests.support.commands.installed import install, wheel
-from tests.support.commands.program import kill_everything
 from tests.support.commands.projects import ran
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of, commands_of, execute
 
@@ -42,19 +41,18 @@ def services(project):
     yield from services_of(project)
 
 
-def test_killed_run_resumes_and_gives_what_the_model_gives_by_hand(project):
+def test_killed_run_resumes_and_gives_what_the_model_gives_by_hand(project, monkeypatch):
     arguments = {"nodes": 12, "dissemination": "flood", "walk_rate": 0.3, "committee": 3}
     arguments["attack_start"] = 3  # the check of a resumed run needs a recall in its first steps
     settings = [f"parameters.{name}={value}" for name, value in arguments.items()]
     settings += ["simulation.steps=600", "checkpoint.every=100", "experiment.name=killed"]
-    process = project.start("run", "model=voting", *QUICK, *settings)
-    project.wait_for(process, lambda: project.query("SELECT 1 FROM checkpointfile WHERE step > 99"))
-    kill_everything(process)
+    monkeypatch.delitem(project.environment, "PYTHONPATH")  # that of the tests plants the faults
+    project.kill_at("commit.after", 1, "run", "model=voting", *QUICK, *settings)
     assert "warning" not in run(project, "resume", "killed")
     done = quorumlab.load("killed", workspace=project.workspace)
     (found,) = done.runs.itertuples()
     summary = json.loads((project.workspace / "experiments/killed/summary.json").read_text())
-    assert 0 < summary["runs"][0]["resumed_from_step"] < 600
+    assert summary["runs"][0]["resumed_from_step"] == 100
     network = runpy.run_path(str(project.folder / "model.py"))["Network"]
     model = network(**arguments, rng=int(done.agents.model_seed.iloc[0]))
     for _ in range(600):

@@ -63,9 +63,8 @@ def test_runs_resume_on_a_node_that_cannot_see_the_workspace(program):
 
 
 def test_kill_leaves_the_earlier_checkpoint(program):
-    process = program.start(*SAVING, ONE, "executor=inline", "simulation.steps=12")
-    program.wait_for(process, lambda: any(program.workspace.glob("checkpoints/.*-00000008-*")))
-    program.stop_all()
+    program.kill_at("checkpoint.rename", 2, *SAVING, ONE, "executor=inline", "simulation.steps=12")
+    assert any(program.workspace.glob("checkpoints/.*-00000008-*"))
     assert program.run("resume", "a").returncode == 0
     expect_resumed(program, 4, 12)
     assert len(list(program.workspace.glob("checkpoints/*"))) == 2

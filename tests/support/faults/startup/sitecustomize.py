@@ -14,3 +14,6 @@ if os.environ.get("QUORUMLAB_FAULT"):
 
     found = runpy.run_path(str(Path(__file__).parents[1] / "fault_points.py"))
     fault_points.actions.append(found["fault_point"])
+    # A user's model cannot be saved in a process that has loaded the faults.
+    if os.environ.pop("QUORUMLAB_FAULT_ONLY_HERE", None):
+        del os.environ["QUORUMLAB_FAULT"]

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import quorumlab
-from tests.support.commands.program import Program, kill_everything
+from tests.support.commands.program import Program
 from tests.support.own_models.recording import TOWN, assert_as_collected, by_hand
 from tests.support.own_models.without_ledger import SEEDS
 from tests.support.services.ray_cluster import ray_cluster
@@ -39,12 +39,9 @@ def assert_as_by_hand(results, steps):
 
 def test_kill_and_extension(tmp_path):
     program = Program(tmp_path)
-    process = program.start(*command(300, "checkpoint.every=30"))
-    program.wait_for(process, lambda: program.query("SELECT 1 FROM run WHERE steps >= 60"))
-    kill_everything(process)
-    assert program.query("SELECT 1 FROM run WHERE steps BETWEEN 60 AND 299")
+    program.kill_at("commit.after", 3, *command(300, "checkpoint.every=30"))
     assert_as_by_hand(succeed(program, "resume", "e"), 300)
-    assert any(run["resumed_from_step"] for run in program.summary()["runs"])
+    assert sum(run["resumed_from_step"] for run in program.summary()["runs"]) == 3 * 30
     assert_as_by_hand(succeed(program, *command(320, "checkpoint.every=30")), 320)
     assert [run["resumed_from_step"] for run in program.summary()["runs"]] == [300, 300]
     succeed(program, "verify")
