@@ -80,13 +80,15 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     rest = () if report.tornados else report.beside_rankings.comparisons
     told = [c for c in rest if _is_told(c)]
     findings = most_significant(told, limit)
+    # An uncertain comparison may get a sentence with its chances, but it has found no difference.
+    differences = [c for c in told if c.verdict != Verdict.UNCERTAIN]
     leading, more = _leading_rankings(report)
     tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     statements = [stated(Claim(each.sentence), each.cautions) for each in report.tornados[:limit]]
     statements += tradeoff if is_priced else []
     statements += [*map(of_ranking, leading), *more, *([] if is_priced else tradeoff)]
-    statements += [] if report.tornados else _other_metrics(report, told)
+    statements += [] if report.tornados else _other_metrics(report, differences)
     sweep = report.sweep
     if sweep is not None and len(sweep.layout.factors) > 1:
         ranked = [r for r in sweep.responses if r.metric in [*report.best][:1] and r.shown]
@@ -95,9 +97,7 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     is_part = len(rest) < len(report.comparisons)
     untold = [c for c in told if c not in findings]
     if untold:
-        noun = "differences" if len(untold) > 1 else "difference"
-        counted = f"{len(untold):,} more {noun}"
-        statements.append(Statement(f"and {counted}{_scope(untold, is_part=is_part)}"))
+        statements.append(Statement(f"and {_counted(untold)}{_scope(untold, is_part=is_part)}"))
     statements += _without_finding(rest, has_rankings=bool(leading), is_part=is_part)
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
@@ -110,6 +110,15 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
 def _is_told(comparison: Comparison) -> bool:
     is_open = comparison.verdict == Verdict.UNCERTAIN or ONLY_IF_EXACT in comparison.cautions
     return comparison.is_finding or is_open
+
+
+def _counted(untold: Sequence[Comparison]) -> str:
+    """Count what had no room, as in "4 more differences and 8 more uncertain comparisons"."""
+    n_uncertain = sum(c.verdict == Verdict.UNCERTAIN for c in untold)
+    counts = {"difference": len(untold) - n_uncertain, "uncertain comparison": n_uncertain}
+    return " and ".join(
+        f"{n:,} more {noun}{'s' if n > 1 else ''}" for noun, n in counts.items() if n
+    )
 
 
 def _mean(metric: str, found: Interval, unit: str) -> Claim:

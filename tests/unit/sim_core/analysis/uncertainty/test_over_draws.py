@@ -55,6 +55,19 @@ def test_linear_model_gives_its_formulas():
     assert "p =" not in " ".join(answer_of(report).texts)
 
 
+def test_uncertain_comparison_is_neither_named_nor_counted_as_a_difference():
+    rng, labels, runs = np.random.default_rng(0), list("abcdef"), []
+    for draw, u in enumerate(rng.normal(size=100).tolist()):
+        for k, label in enumerate(labels):
+            values = u + rng.normal(size=3) + [0, 20 * k, 50 * k]
+            metrics = dict(zip(("noise", "weak", "strong"), values.tolist(), strict=True))
+            runs.append(record(label, draw, metrics, draw=draw, drawn={"u": u}))
+    texts = answer_of(compare(runs, labels, Question(over_draws=True)), limit=8).texts
+    assert texts[0] == "the points differ in weak and strong"
+    # Five points differ from the baseline in two metrics, and eight of these get a sentence.
+    assert "and 2 more differences and 5 more uncertain comparisons" in texts
+
+
 def test_several_seeds_tell_the_inputs_from_chance_and_count_as_one_draw():
     runs = linear(1_500, seeds=4, noise=8)
     (row,) = compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True)).rows()
