@@ -320,6 +320,9 @@ def _base(
     swept = [word for word in first if word not in common]
     if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):
         return load_values(config_name, first)
+    # `_points` says that these keys cannot be swept. Without them, the base would call them missing.
+    if any(key_of(word).startswith(("experiment.", "comparison.")) for word in swept):
+        return load_values(config_name, first)
     if first != common:  # a model that is tried out gets these values, and not its defaults
         with suppress(ConfigurationError):  # the point itself reports it
             load_values(config_name, first)

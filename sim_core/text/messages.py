@@ -39,6 +39,8 @@ def validation_problems(error: ValidationError) -> str:
     problems = []
     for key, item in zip(invalid_keys(error), error.errors(), strict=True):
         message = shortened(item["msg"].removeprefix("Value error, "), MAX_REASON)
+        if item["type"] in ("tuple_type", "list_type"):  # pydantic names Python's type
+            message = "write a list in brackets, as in [a] or [a,b]"
         is_secret = isinstance(item.get("ctx", {}).get("error"), HasPassword)
         is_hidden = is_secret or isinstance(item["input"], dict)
         given = "" if is_hidden else f" (given: {shown(item['input'])})"

@@ -72,6 +72,27 @@ def test_keys_of_a_null_section_can_be_set_one_by_one(section, keys):
         compose_experiment([*apart, f"{section}.misspelt=1"])
 
 
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        "experiment.until.metrics=[recall] experiment.until.half_width=0.1,0.2",
+        "comparison.tradeoff.cost=messages comparison.tradeoff.effect=recall,precision",
+    ],
+)
+def test_swept_key_of_a_null_section_is_not_called_missing(overrides):
+    with pytest.raises(ConfigurationError, match="points may not differ in"):
+        compose_experiment(overrides.split(), multirun=True)
+
+
+@pytest.mark.parametrize("names", ["recall", "recall,precision"])
+def test_list_without_brackets_gets_advice_that_works(names):
+    width, key = "experiment.until.half_width=0.1", "experiment.until.metrics"
+    with pytest.raises(ConfigurationError, match=f"{key}: write a list in brackets"):
+        compose_experiment([width, f"{key}={names}"], multirun=True)
+    config, _ = compose_experiment([width, f"{key}=[{names}]"], multirun=True)
+    assert list(config.experiment.until.metrics) == names.split(",")
+
+
 def test_points_get_replicates_until_they_are_known(
     tmp_path: Path, fixed: Any, expected: dict[str, int]
 ) -> None:
