@@ -57,8 +57,6 @@ from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 MAX_NEIGHBOURS = 5_000
 """Most entries of a folder above the project that `..` leads to."""
-MAX_LINKS = 40
-"""Most links that Linux follows in one path. More form a circle."""
 LONG_AGO_NS = 10**18
 """The time of change of folders and of access of files, so that a change shows on any clock."""
 CLOCK_TICK_NS = 20_000_000
@@ -171,20 +169,6 @@ class Checkout:
         """Return whether each run finds something at a path."""
         return path.name in self._stamps.get(str(path.parent), ())
 
-    def past_new_links(self, path: Path) -> Path:
-        """Return a path without the links that the run has made in the copy.
-
-        After `os.symlink("../north", "data")`, the path `data/a.txt` becomes `../north/a.txt`. Links
-        that every run finds stay in the path, because the user may point them elsewhere.
-        """
-        for _ in range(MAX_LINKS):
-            inside = (part for part in (*path.parents[::-1], path) if self.top in part.parents)
-            link = next(filter(os.path.islink, inside), None)
-            if link is None or self._has_its_stamp(link):
-                break
-            path = absolute(os.readlink(link), link.parent) / path.relative_to(link)
-        return path
-
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""
         touched = [] if self._is_as_placed() else list(self._touched(str(self.top)))
@@ -295,6 +279,17 @@ class Checkout:
                 path = self.mirrored((self.project / name).resolve())
             self._files[path] = file
         self._place_entries(self.top)
+        self._list_links()
+
+    def _list_links(self) -> None:
+        """Let the model's process tell the user's links from a run's (`_quorumlab_links.py`)."""
+        links = (
+            f"\0{folder / name}\0{self._target_in_copy(self.original(folder), entry.target)}\0\0"
+            for folder, entries in self._entries.items()
+            for name, entry in entries.items()
+            if entry.kind == Kind.LINK
+        )
+        (self.own_folder / "links").write_bytes(os.fsencode("".join(links)))
 
     def _add(self, path: Path, entry: Entry) -> None:
         if path != self.top:
@@ -384,10 +379,6 @@ class Checkout:
             self._stamps[folder].pop(name, None)
         else:
             self._stamps[folder][name] = stamp
-
-    def _has_its_stamp(self, path: Path) -> bool:
-        """Return whether an existing entry is still the one that was placed."""
-        return stamp_of(path) == self._stamps.get(str(path.parent), {}).get(path.name)
 
     def _is_as_placed(self) -> bool:
         """Return whether every file and folder has its stamp, as after most runs."""

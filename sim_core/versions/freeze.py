@@ -111,7 +111,8 @@ def freeze(
     unread = [name for name, known in histories.items() if not known.is_read]
     whole = _list(project, ignore, unread, made_links)
     listing, declared = whole or _Listing(), _declared(project)
-    required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
+    sources = {path for path in mentions.sources if not _is_any_of(made_links, path, *path.parents)}
+    required = {path for path in declared | sources if path.is_relative_to(root)}
     named_inside, named = _named(project, mentions, listing.files | made_links, made_links)
     outputs = {
         root / name: history.replaced
@@ -202,7 +203,7 @@ def _list(
         folder = pending.pop()
         for path in folder.iterdir():
             name = path.relative_to(project.root)
-            if path in skipped or not os.access(path, os.R_OK):
+            if _is_any_of(skipped, path) or not os.access(path, os.R_OK):
                 continue
             if path.is_file() and not ignore.match_file(name):
                 listing.files.add(path)
@@ -236,6 +237,11 @@ def _declared(project: Project) -> set[Path]:
     return declared
 
 
+def _is_any_of(links: Collection[Path], *paths: Path) -> bool:
+    """Return whether a path is one of some links, also if it gets there through a link of the user's."""
+    return bool(links) and any(path.parent.resolve() / path.name in links for path in paths)
+
+
 def _named(
     project: Project, mentions: Mentions, listed: set[Path], made_links: set[Path]
 ) -> tuple[set[Path], set[str]]:
@@ -246,7 +252,7 @@ def _named(
     for name in {*mentions.paths, *map(os.path.expanduser, project.inputs)}:
         path = absolute(name, project.start)
         # A run does not find the links that earlier runs have made, nor the files behind them.
-        found = (file for file in files_at(path) if made_links.isdisjoint(file.parents))
+        found = (file for file in files_at(path) if not _is_any_of(made_links, *file.parents))
         files = set(islice(found, MAX_FILES + 1))
         is_inside = path.is_relative_to(project.root) and not os.path.isabs(name)
         if project.workspace.is_relative_to(path):

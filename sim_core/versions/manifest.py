@@ -12,7 +12,8 @@ Its entries have three sources:
 - paths that the code or the parameters name, because compiled readers open their files unobserved;
 - a pattern for each listed folder from which the run has read, so that a new `b.csv` there is noticed.
 
-A file that the run reaches through a link of its own making is listed under the link's target.
+A file that the run reaches through a link of its own making is listed under the link's target
+(`user_models/model_process/startup/_quorumlab_links.py`).
 
 `RunInputs` hashes the named paths before the run, and all of them at each checkpoint and at the end. If a
 file has changed in between, the run may have seen either content. It then gets `UNSTEADY`, which equals
@@ -98,26 +99,6 @@ class Opened:
             missed=[name for name, _ in both(self.missed)],
         )
 
-    def past_new_links(self, checkout: Checkout) -> Opened:
-        """Return the same, with the paths to which the run's own links have led.
-
-        Such a link is no part of the project, so a later check would find nothing under its name.
-        """
-
-        def target(path: str) -> str:
-            return str(checkout.past_new_links(Path(path)))
-
-        read = {}
-        for path, stamp in self.read.items():
-            if (real := target(path)) == path:
-                read[path] = stamp
-            elif path in checkout.covered and size_and_time(Path(real)) != stamp:
-                read[path] = stamp  # the run has read the project's file, and replaced it later
-            elif real not in self.written:
-                read[real] = stamp
-        missed, listed = ([*map(target, paths)] for paths in (self.missed, self.listed))
-        return replace(self, read=read, missed=missed, listed=listed)
-
     def has_looked_for(self, path: Path) -> bool:
         """Return whether the run would have noticed a file at a path."""
         return str(path) in self.read or str(path) in self.missed or str(path.parent) in self.listed
@@ -199,7 +180,6 @@ class RunInputs:
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         hashes = {name: found for name, found in hashes.items() if may_have_read(name)}
         patterns: set[str] = set()
-        opened = opened.past_new_links(checkout)
         for text, stamp in {**dict.fromkeys(map(str, opened.absent)), **opened.read}.items():
             if text in checkout.covered:
                 continue
@@ -209,10 +189,8 @@ class RunInputs:
             )
             if is_system(path) or not _needs_watching(version, name, self._start, self._root):
                 continue
-            if (now := size_and_time(path)) == stamp:
-                hashes[name] = fingerprint(path)
-            elif now is not None or not path.is_relative_to(tempfile.gettempdir()):
-                hashes[name] = UNSTEADY
+            if (as_read := self._hash_as_read(path, stamp)) is not None:
+                hashes[name] = as_read
             if stamp is not None and not os.path.lexists(checkout.original(path)):
                 hashes.pop(name, None)  # made during the run, by another program
             elif stamp is not None and str(path.parent) in opened.listed and path.suffix != ".py":
@@ -277,6 +255,22 @@ class RunInputs:
                 is_any = is_covered or opened.written[str(path)] == "a"
                 content = ANY_CONTENT if is_any else fingerprint(original)
                 record.add_output(name, content, version.meanings.get(name))
+
+    def _hash_as_read(self, path: Path, stamp: list[int] | None) -> str | None:
+        """Return the hash of a file as the run found it, or None for a temporary file that is gone."""
+        now = size_and_time(path)
+        if now == stamp:
+            return fingerprint(path)
+        # What a run removes from its copy, or replaces with a link, stays in the user's folder.
+        if stamp is not None and (now is None or path.resolve() != path):
+            original = self._checkout.original(path)
+            if original in self._checkout.sources:
+                return UNSTEADY if self._is_stale(original) else fingerprint(original)
+            if size_and_time(original) == stamp:
+                return fingerprint(original)
+        if now is None and path.is_relative_to(tempfile.gettempdir()):
+            return None
+        return UNSTEADY
 
     def _outdated(self, opened: Opened, written: set[Path]) -> list[str]:
         """Return the files that the version has only hashed, and that the run found different."""

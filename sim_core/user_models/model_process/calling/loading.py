@@ -214,8 +214,8 @@ class ImportWatch:
         self._watch(getattr(module, "bit_generator", None), "randbits", self._made)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if self._is_active and event in ("open", "os.mkdir"):
-            is_write = event == "os.mkdir" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
+        if self._is_active and event in ("open", "os.mkdir", "os.link", "os.symlink"):
+            is_write = event != "open" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
             if is_write:
                 self._made()
 

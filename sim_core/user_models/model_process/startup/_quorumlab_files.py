@@ -18,13 +18,15 @@ For example, the model's code gets these notes:
     open("out.csv", "w")          WRITE out.csv
     os.system("Rscript fit.R")                      UNSEEN os.system
 
+An access through a link that the run has made is noted under the link's target (`_quorumlab_links.py`).
+
 The model's process keeps its notes in memory (`../opened.py`). A Python that a run starts appends them
 to a file, the *journal*, from which the model's process collects them.
 
 This runs before a user's script, so it imports no module that the script's folder could replace.
 """
 
-# ruff: noqa: PTH100, PTH111, PTH113, PTH118, PTH120, PTH123, SLF001
+# ruff: noqa: PTH111, PTH113, PTH118, PTH120, PTH123, SLF001
 # The hook runs for every file that is touched, and must be quick and never raise
 
 from __future__ import annotations
@@ -37,8 +39,10 @@ if TYPE_CHECKING:
     from typing import Any
 
 if TYPE_CHECKING or __package__:
+    from . import _quorumlab_links as links
     from . import _quorumlab_use as use
 else:  # `sitecustomize` has imported this file, outside any package
+    import _quorumlab_links as links
     import _quorumlab_use as use
 
 JOURNAL = "QUORUMLAB_JOURNAL"
@@ -59,10 +63,10 @@ STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
 """Events after which C code can open files without Python. They make a run unobserved."""
 NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
-NEEDS_A_TREE = ("os.link", "os.rmdir")
+MAKES_A_NAME = ("os.link", "os.rename", "os.symlink")
 EVENTS = frozenset(
-    ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
-).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
+    ("open", "import", "os.listdir", "os.scandir", "os.rmdir", "subprocess.Popen")
+).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, MAKES_A_NAME)
 TYPE_BITS, REGULAR_FILE, FOLDER = 0o170000, 0o100000, 0o040000  # as in the module `stat`
 _stat = os.stat
 
@@ -74,9 +78,14 @@ class Watch:
         self.journal = os.environ.get(JOURNAL, os.devnull)
         self._noted: set[tuple[str, str]] = set()
 
+    @property
+    def top(self) -> str:
+        """The folder of the private copy, in which the journal lies. It is empty without a copy."""
+        return self.journal.rpartition("/__pycache__/")[0]
+
     def may_be_of_project(self, path: str) -> bool:
         """Return whether a path is in the private copy, or at least in no library."""
-        top = self.journal.rpartition("/__pycache__/")[0]  # the journal lies in the private copy
+        top = self.top
         return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
 
     def install(self) -> None:
@@ -112,7 +121,7 @@ class Watch:
                 return
             frame = frame.f_back
         if frame and _is_own(frame.f_code.co_filename) and not isinstance(file, int):
-            self.note(kind, os.path.abspath(os.fsdecode(file)))
+            self.note(kind, links.lasting_path(os.fsdecode(file), self.top))
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event not in EVENTS:  # such as each call of `id`
@@ -124,14 +133,16 @@ class Watch:
         elif event in ("os.listdir", "os.scandir"):
             self._on_listing(arguments[0] or ".", sys._getframe().f_back)
         elif event == "os.rename":
-            self._note_access(arguments[1], os.O_WRONLY)
-            self.note_use(use.TREE, arguments[0])
+            self._on_new_name(arguments[0], arguments[1])
+        elif event == "os.link":  # later, nothing tells which file a hard link shares
+            self._note_access(arguments[0], os.O_RDONLY)
+            self._on_new_name(arguments[0], arguments[1])
         elif event == "os.symlink":  # a relative target starts at the folder of the link
             folder = os.path.dirname(os.fsdecode(arguments[1]))
             self.note_use(use.TREE, os.path.join(folder, os.fsdecode(arguments[0])))
         elif event in NEEDS_A_PATH:
             self.note_use(use.PATH, arguments[0])
-        elif event in NEEDS_A_TREE:
+        elif event == "os.rmdir":
             self.note_use(use.TREE, arguments[0])
         elif event == "subprocess.Popen":
             is_watched = use.starts_watched_python(arguments[1], arguments[3])
@@ -143,12 +154,21 @@ class Watch:
             self._on_compiled_code(event, arguments[0], sys._getframe().f_back)
 
     def _on_open(self, file: Any, flags: int) -> None:
+        if isinstance(file, str) and file.endswith(links.USERS_LINKS):  # the watch's own reading
+            return
         self._note_access(file, flags)
         # With these flags, the model gets an empty file whatever was there before.
         starts_empty = flags & os.O_TRUNC and flags & os.O_CREAT and not flags & os.O_EXCL
         if not starts_empty:
             # Through the descriptor of an open folder, the model can reach all that is in it.
             self.note_use(use.TREE if _is_folder(file) else use.PATH, file)
+
+    def _on_new_name(self, old: Any, new: Any) -> None:
+        self.note_use(use.TREE, old)
+        if links.target_of(old) is None:  # a link that gets another name writes no content
+            # A link at the new name is replaced, and not followed.
+            folder, name = os.path.split(os.fsdecode(new))
+            self._note_at(os.path.join(links.lasting_path(folder, self.top), name), os.O_WRONLY)
 
     def _on_import(self, module: str, compiled_file: str | None) -> None:
         if compiled_file:  # the system loads it, so there is no event `open`
@@ -170,7 +190,7 @@ class Watch:
             if os.path.isfile(name):
                 self._note_access(name, os.O_RDONLY)
             elif event == "sqlite3.connect" and name != ":memory:":
-                self.note(MISS, os.path.abspath(name))
+                self.note(MISS, links.lasting_path(name, self.top))
         if not use.is_called_by_trusted_library(frame):
             self.note(use.UNSEEN, event)
 
@@ -178,11 +198,13 @@ class Watch:
         """Note what opening a file with these flags does. The event comes before the opening."""
         if isinstance(file, int) or str(file).startswith("<"):  # a descriptor, or code without file
             return
-        path = os.path.abspath(os.fsdecode(file))
+        self._note_at(links.lasting_path(os.fsdecode(file), self.top), flags)
+
+    def _note_at(self, path: str, flags: int) -> None:
         if path == self.journal or not _is_own(path):
             return
         if "/__pycache__/" in path:
-            path, flags = use.source_of(path), os.O_RDONLY
+            path, flags = links.lasting_path(use.source_of(path), self.top), os.O_RDONLY
         try:
             found = _stat(path)
         except (OSError, ValueError):  # the model's own call reports it

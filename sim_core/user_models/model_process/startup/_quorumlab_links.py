@@ -1,0 +1,73 @@
+"""Name a file so that the name still leads to it after the run.
+
+A run is reused if the files that it has read are unchanged, and that is checked in the user's folder.
+A link that the run has made in its private copy says nothing there. So such a link is replaced by its
+target. After `os.symlink("../north", "data")`, a run that opens `data/a.txt` has read `../north/a.txt`.
+
+This happens at the moment of the access. At the end of the run it would be too late, because the run
+may have removed the link, or pointed it elsewhere. There are three kinds of link in a copy:
+
+- A link to its own original, such as `TOP/home/ann/north` to `/home/ann/north`. It stands for what is
+  not copied, so its name is right already.
+- A link of the user's. It stays in the name, because the user may point it elsewhere.
+  `versions/checkout.py` lists these links in a file.
+- Any other link is the run's, whichever program has made it.
+
+This runs before a user's script, so it imports no module that the script's folder could replace.
+"""
+
+# ruff: noqa: PTH100, PTH109, PTH118, PTH120, PTH123
+# These functions run for every file that is touched, and must be quick
+
+from __future__ import annotations
+
+import os
+from posix import readlink  # the watch replaces that of `os`
+
+USERS_LINKS = "/__pycache__/links"
+"""The file in the copy that has each link of the user's, as `\\0PATH\\0TARGET\\0\\0`."""
+MAX_LINKS = 40
+"""Most links that Linux follows in one path. More form a circle."""
+
+
+def lasting_path(path: str, top: str, n_followed: int = 0) -> str:
+    """Return an absolute path without the links that a run has made in the copy at `top`."""
+    if not top or n_followed > MAX_LINKS or (found := _first_link(path, top)) is None:
+        return os.path.abspath(path)
+    link, target, rest = found
+    if top + target == link:
+        return os.path.abspath(path)
+    followed = os.path.join(os.path.dirname(link), target, rest)
+    lasting = lasting_path(followed, top, n_followed + 1)
+    has_further_link = lasting != os.path.normpath(followed)
+    # `data/..` is the folder above the link's target, which no name with the link can tell.
+    leads_above = os.path.normpath(rest).partition("/")[0] == ".."
+    if has_further_link or leads_above or not _is_users(link, target, top):
+        return lasting
+    return os.path.abspath(path)
+
+
+def target_of(path: str) -> str | None:
+    """Return the target of a link, or None for anything else."""
+    try:
+        return readlink(path)
+    except (OSError, ValueError):  # if the path is wrong, the model's own call reports it
+        return None
+
+
+def _first_link(path: str, top: str) -> tuple[str, str, str] | None:
+    """Return the first link in the copy that a path passes, its target, and the rest of the path."""
+    if path.startswith("/") and not path.startswith(top):  # such as each file of a library
+        return None
+    place, rest = "/" if path.startswith("/") else os.getcwd(), path
+    while rest:
+        name, _, rest = rest.partition("/")
+        place = os.path.normpath(os.path.join(place, name))
+        if place.startswith(f"{top}/") and (target := target_of(place)):
+            return place, target, rest.lstrip("/")
+    return None
+
+
+def _is_users(link: str, target: str, top: str) -> bool:
+    with open(top + USERS_LINKS, "rb") as file:
+        return os.fsencode(f"\0{link}\0{target}\0\0") in file.read()
