@@ -284,7 +284,7 @@ class Checkout:
     def _list_links(self) -> None:
         """Let the model's process tell the user's links from a run's (`_quorumlab_links.py`)."""
         links = (
-            f"\0{folder / name}\0{self._target_in_copy(self.original(folder), entry.target)}\0\0"
+            f"{folder / name}\0{self._target_in_copy(self.original(folder), entry.target)}\0"
             for folder, entries in self._entries.items()
             for name, entry in entries.items()
             if entry.kind == Kind.LINK

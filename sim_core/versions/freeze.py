@@ -123,7 +123,7 @@ def freeze(
     usual = {path for path in listing.files - own if _is_usual_input(path, root)}
     hidden = set(outputs)
     if hidden:  # an output may have a second name, through a link
-        targets = {path: path.resolve() for path in usual | named_inside}
+        targets = {path: path.resolve() for path in (usual | named_inside) - made_links}
         outputs |= {path: outputs[real] for path, real in targets.items() if real in hidden}
     optional = (usual | named_inside) - outputs.keys()
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}

@@ -214,9 +214,15 @@ class ImportWatch:
         self._watch(getattr(module, "bit_generator", None), "randbits", self._made)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if self._is_active and event in ("open", "os.mkdir", "os.link", "os.symlink"):
-            is_write = event != "open" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
+        if self._is_active and event in ("open", "os.mkdir"):
+            is_write = event == "os.mkdir" or arguments[2] & (os.O_WRONLY | os.O_RDWR)
             if is_write:
+                self._made()
+        elif self._is_active and event in ("os.link", "os.symlink"):
+            is_new = not os.path.lexists(
+                arguments[1]
+            )  # otherwise the call fails, and makes nothing
+            if is_new:
                 self._made()
 
     def _made(self, *_: Any, **__: Any) -> None:

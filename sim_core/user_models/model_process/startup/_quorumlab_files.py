@@ -63,10 +63,10 @@ STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
 """Events after which C code can open files without Python. They make a run unobserved."""
 NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
-MAKES_A_NAME = ("os.link", "os.rename", "os.symlink")
+NEEDS_A_TREE = ("os.link", "os.rmdir")
 EVENTS = frozenset(
-    ("open", "import", "os.listdir", "os.scandir", "os.rmdir", "subprocess.Popen")
-).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, MAKES_A_NAME)
+    ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
+).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
 TYPE_BITS, REGULAR_FILE, FOLDER = 0o170000, 0o100000, 0o040000  # as in the module `stat`
 _stat = os.stat
 
@@ -133,16 +133,13 @@ class Watch:
         elif event in ("os.listdir", "os.scandir"):
             self._on_listing(arguments[0] or ".", sys._getframe().f_back)
         elif event == "os.rename":
-            self._on_new_name(arguments[0], arguments[1])
-        elif event == "os.link":  # later, nothing tells which file a hard link shares
-            self._note_access(arguments[0], os.O_RDONLY)
-            self._on_new_name(arguments[0], arguments[1])
+            self._on_rename(arguments[0], arguments[1])
         elif event == "os.symlink":  # a relative target starts at the folder of the link
             folder = os.path.dirname(os.fsdecode(arguments[1]))
             self.note_use(use.TREE, os.path.join(folder, os.fsdecode(arguments[0])))
         elif event in NEEDS_A_PATH:
             self.note_use(use.PATH, arguments[0])
-        elif event == "os.rmdir":
+        elif event in NEEDS_A_TREE:
             self.note_use(use.TREE, arguments[0])
         elif event == "subprocess.Popen":
             is_watched = use.starts_watched_python(arguments[1], arguments[3])
@@ -163,12 +160,13 @@ class Watch:
             # Through the descriptor of an open folder, the model can reach all that is in it.
             self.note_use(use.TREE if _is_folder(file) else use.PATH, file)
 
-    def _on_new_name(self, old: Any, new: Any) -> None:
+    def _on_rename(self, old: Any, new: Any) -> None:
         self.note_use(use.TREE, old)
-        if links.target_of(old) is None:  # a link that gets another name writes no content
-            # A link at the new name is replaced, and not followed.
-            folder, name = os.path.split(os.fsdecode(new))
-            self._note_at(os.path.join(links.lasting_path(folder, self.top), name), os.O_WRONLY)
+        folder, name = os.path.split(os.fsdecode(new))
+        if links.target_of(old) and self.top and links.is_in_copy(folder, self.top):
+            return  # no content is written, and later accesses are noted under the link's target
+        # A link at the new name is replaced, and not followed.
+        self._note_at(os.path.join(links.lasting_path(folder, self.top), name), os.O_WRONLY)
 
     def _on_import(self, module: str, compiled_file: str | None) -> None:
         if compiled_file:  # the system loads it, so there is no event `open`

@@ -22,12 +22,14 @@ This runs before a user's script, so it imports no module that the script's fold
 from __future__ import annotations
 
 import os
-from posix import readlink  # the watch replaces that of `os`
+from posix import readlink, stat  # the watch replaces those of `os`
 
 USERS_LINKS = "/__pycache__/links"
-"""The file in the copy that has each link of the user's, as `\\0PATH\\0TARGET\\0\\0`."""
+"""The file in the copy that has the links of the user's, each as its path and its target between null bytes."""
 MAX_LINKS = 40
 """Most links that Linux follows in one path. More form a circle."""
+_users_links: dict[tuple[str, int, int], dict[str, str]] = {}
+"""The content of that file, by the copy and the file's size and time."""
 
 
 def lasting_path(path: str, top: str, n_followed: int = 0) -> str:
@@ -47,6 +49,11 @@ def lasting_path(path: str, top: str, n_followed: int = 0) -> str:
     return os.path.abspath(path)
 
 
+def is_in_copy(folder: str, top: str) -> bool:
+    """Return whether a folder is in the copy, and no link leads from there to the user's own."""
+    return "\0" not in folder and os.path.realpath(folder).startswith(f"{top}/")
+
+
 def target_of(path: str) -> str | None:
     """Return the target of a link, or None for anything else."""
     try:
@@ -57,17 +64,28 @@ def target_of(path: str) -> str | None:
 
 def _first_link(path: str, top: str) -> tuple[str, str, str] | None:
     """Return the first link in the copy that a path passes, its target, and the rest of the path."""
-    if path.startswith("/") and not path.startswith(top):  # such as each file of a library
+    if path.startswith(f"{top}/"):
+        place, rest = top, path[len(top) :]
+    elif path.startswith("/"):  # such as each file of a library
         return None
-    place, rest = "/" if path.startswith("/") else os.getcwd(), path
+    else:
+        place, rest = os.getcwd().rstrip("/"), path
     while rest:
         name, _, rest = rest.partition("/")
-        place = os.path.normpath(os.path.join(place, name))
-        if place.startswith(f"{top}/") and (target := target_of(place)):
-            return place, target, rest.lstrip("/")
+        if name == "..":
+            place = place.rpartition("/")[0]
+        elif name not in ("", "."):
+            place = f"{place}/{name}"
+            if place.startswith(f"{top}/") and (target := target_of(place)):
+                return place, target, rest.lstrip("/")
     return None
 
 
 def _is_users(link: str, target: str, top: str) -> bool:
-    with open(top + USERS_LINKS, "rb") as file:
-        return os.fsencode(f"\0{link}\0{target}\0\0") in file.read()
+    found = stat(top + USERS_LINKS)  # the copy may have been filled with another version
+    key = top, found.st_size, found.st_mtime_ns
+    if key not in _users_links:
+        with open(top + USERS_LINKS, "rb") as file:
+            texts = os.fsdecode(file.read()).split("\0")
+        _users_links[key] = dict(zip(texts[::2], texts[1::2]))
+    return _users_links[key].get(link) == target

@@ -22,9 +22,9 @@ LINK_TO_FILE = "os.symlink(region(n) + '/a.txt', {!r}); "
 PICTURE = "name = str(n) + '.p' + 'ng'; y = read(name); os.remove(name); "
 CASES = {
     "link to a file": (OUTSIDE, LINK_TO_FILE.format("new.txt") + "y = read('new.txt')"),
-    "hard link": (
+    "log behind a link": (
         OUTSIDE,
-        "os.link(region(n) + '/a.txt', 'new'); y = read('new'); os.remove('new')",
+        "os.symlink('in.txt', 'log.txt'); print(n, file=open('log.txt', 'a')); y = read(region(n) + '/a.txt')",
     ),
     "chain": (OUTSIDE, LINK + "os.symlink('data/a.txt', 'b'); y = read('b')"),
     "removed link": (OUTSIDE, LINK + "y = read('data/a.txt'); os.remove('data')"),
@@ -119,6 +119,32 @@ def test_module_behind_a_link_is_an_input_of_runs_that_read_its_bytecode():
     for value, n_reused in ((3, 0), (3, 3), (50, 0)):
         write({"../x-1/rule.py": f"Y = {value}"})
         assert results("m.py:f", "experiment.replicates=3") == ([value] * 3, n_reused)
+
+
+@pytest.mark.parametrize(
+    "link",
+    ["name = 'new'; os.link", "name = os.path.realpath(region(2)) + '/new'; os.symlink"],
+    ids=["hard", "outside the project"],
+)
+def test_inputs_covers_a_file_behind_a_link_that_is_not_followed(link):
+    write_model(
+        link + "(os.path.realpath(region(n) + '/a.txt'), name); y = read(name); os.remove(name)"
+    )
+    for value, n_reused in ((3, 0), (3, 1), (50, 0)):
+        write({OUTSIDE: str(value)})
+        assert results("m.py:f", f"inputs=[{OUTSIDE}]") == ([value], n_reused)
+
+
+def test_outside_link_to_the_latest_output_is_no_input():
+    steps = [
+        "os.chdir(region(2))",
+        (
+            "for k in (1, 20): print(k, file=open(f'c{k}', 'w')); os.symlink(f'c{k}', 'new'); "
+            "os.replace('new', 'last'); y = read('last')"
+        ),
+    ]
+    write_model("\n    ".join(steps))
+    assert [results("m.py:f") for _ in range(2)] == [([20], 0), ([20], 1)]
 
 
 def test_user_may_point_a_link_elsewhere():
