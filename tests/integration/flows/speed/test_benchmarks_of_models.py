@@ -34,8 +34,9 @@ def test_import_and_warm_up_are_apart_from_the_run_and_from_its_exponent():
     assert done.code == 0, done.err
     small, large = report["results"]
     assert (small["name"], large["name"]) == ("start.py:simulate", "start.py:simulate n=3")
-    assert 0.029 <= small["median"] < 0.269 <= large["median"] < 0.5 < large["warm_up_seconds"]
-    assert 0.299 <= small["import_seconds"] < 0.6
+    # Waiting for a processor is taken off, also during a sleep, so a time can be a little shorter.
+    assert 0.02 <= small["median"] < 0.22 <= large["median"] < 0.5 < large["warm_up_seconds"]
+    assert 0.25 <= small["import_seconds"] < 0.6
     assert report["growth"]["exponent"] == pytest.approx(2, abs=0.25)
     assert "every run is such a first run" in done.out
 
@@ -45,7 +46,7 @@ def test_second_run_that_finds_the_work_done_is_no_warm_run():
     Path("once.py").write_text(source)
     done, report = benchmark("--model", "once.py:simulate", "--repeat", "2")
     (row,) = report["results"]
-    assert (row["min"] >= 0.099, row["warm_up_seconds"]) == (True, None)
+    assert (row["min"] >= 0.07, row["warm_up_seconds"]) == (True, None)
     assert "failed or gave other results" in done.out
 
 
