@@ -16,7 +16,7 @@ RELEASES = {
     f.stem: yaml.load(f.read_text(), yaml.CSafeLoader)
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
-NEWEST = "f09cddcb"
+NEWEST = "89b2842d"
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",

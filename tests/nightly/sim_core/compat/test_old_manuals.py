@@ -45,7 +45,7 @@ def test_readme_of_the_second_release(program, tmp_path):
         ("cb6c1a75", "docs/guides/python.md"),
         ("e0139dfc", "docs/guides/python.md"),
         ("0f18191e", "docs/guides/python.md"),
-        ("f09cddcb", "docs/guides/python.md"),
+        ("89b2842d", "docs/guides/python.md"),
     ],
 )
 def test_python_examples(program, tmp_path, commit, path):

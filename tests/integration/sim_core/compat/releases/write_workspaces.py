@@ -2,7 +2,7 @@
 
     python -m tests.integration.sim_core.compat.releases.write_workspaces COMMIT CHECKOUT
 
-CHECKOUT is a checkout of the release after `make setup`. An archive has `workspace/`, a user's model,
+CHECKOUT is a checkout of the release after `make setup-dev`. An archive has `workspace/`, a user's model,
 `ledger.sql` for PostgreSQL, and `expected.json`: the runs of each experiment as the release reported them,
 those of interrupted ones after it had resumed them.
 
