@@ -28,7 +28,9 @@ from typing import Any
 
 from ..forking import descriptors
 from ..hooks import before_call, when_imported
+from ..libraries import copy
 from ..protocol import PACKAGE_FOLDER, is_own_file
+from ..startup._quorumlab_links import is_in_copy
 
 
 class ImportedTwice(BaseException):
@@ -219,10 +221,9 @@ class ImportWatch:
             if is_write:
                 self._made()
         elif self._is_active and event in ("os.link", "os.symlink"):
-            is_new = not os.path.lexists(
-                arguments[1]
-            )  # otherwise the call fails, and makes nothing
-            if is_new:
+            # Only a link in the private copy is gone before each run. If it exists, the call fails.
+            link, top = Path(os.fsdecode(arguments[1])), copy().get("top")
+            if top and not os.path.lexists(link) and is_in_copy(str(link.parent), top):
                 self._made()
 
     def _made(self, *_: Any, **__: Any) -> None:
