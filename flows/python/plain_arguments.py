@@ -20,9 +20,10 @@ from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.python.load_results import chosen_workspace
+from quorumlab.flows.python.notebook.earlier_runs import Place
 from quorumlab.flows.python.notebook.kernel import is_in_cells
 from quorumlab.flows.python.notebook.model_file import POLICIES
-from quorumlab.flows.python.notebook.ways import Place, way_to_the_runs
+from quorumlab.flows.python.notebook.ways import way_to_the_runs
 from quorumlab.flows.python.plain_intervention import InterventionArgument
 from quorumlab.flows.python.plain_parameters import Parameters
 from quorumlab.sim_core.errors import ConfigurationError

@@ -14,9 +14,11 @@ import builtins
 import copy
 import dis
 import sys
+import threading
+import traceback
 from functools import cached_property
 from importlib.util import resolve_name
-from types import CodeType, FunctionType
+from types import CodeType, FrameType, FunctionType
 from typing import Any
 
 from quorumlab.flows.python.imported.bytecode import functions_in
@@ -151,6 +153,26 @@ class Cells:
         """The statements of all cells. Of the bodies of functions, only those that a script calls itself."""
         blocks = [*map(parsed, self._texts), *(self.script.called if self.script else ())]
         return [node for block in blocks for node in statements_in(block, FUNCTIONS)]
+
+    @property
+    def blocks(self) -> list[list[ast.stmt]]:
+        """The statements of each cell, in the order in which the cells were executed."""
+        return [parsed(text).body for text in self._texts]
+
+    @property
+    def frames(self) -> list[FrameType]:
+        """The call stack, from the outermost frame inwards."""
+        innermost = sys._current_frames()[threading.main_thread().ident or 0]  # noqa: SLF001 - documented
+        return [frame for frame, _ in traceback.walk_stack(innermost)][::-1]
+
+    @property
+    def visible(self) -> dict[str, Any]:
+        """The variables, with the local ones of running functions such as `main()`."""
+        found = dict(self.variables)
+        for frame in self.frames:
+            if frame.f_globals is self.variables:
+                found |= frame.f_locals
+        return found
 
     @cached_property
     def _statements(self) -> list[ast.AST]:

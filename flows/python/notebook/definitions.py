@@ -43,6 +43,7 @@ import numpy as np
 from quorumlab.flows.python.imported.sources import FUNCTIONS
 from quorumlab.flows.python.notebook.cells import CannotCarry, Cells, FunctionNode, is_source_of
 from quorumlab.flows.python.notebook.draft import Draft
+from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.outline import enclosed_by, members_of, outline
 from quorumlab.flows.python.notebook.values import IN_THE_MODEL, Values
 from quorumlab.sim_core.errors import ConfigurationError
@@ -61,8 +62,10 @@ RUN_AGAIN = "Run its cell again, or start its script again. If that does not hel
 class Definitions(Values):
     """Adds what a model reaches to a draft."""
 
-    def __init__(self, cells: Cells, draft: Draft, shared: dict[int, object]) -> None:
-        super().__init__(cells, draft, shared)
+    def __init__(
+        self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
+    ) -> None:
+        super().__init__(cells, draft, shared, parts)
         self.generators: list[str] = []
         """The variables that are random generators. Each run makes its own."""
         self._wanted = deque[tuple[str, str]]()
@@ -125,7 +128,14 @@ class Definitions(Values):
     def _generator(self, value: object, name: str) -> str:
         """Add a new generator. With its present state, all replicates would draw the same numbers."""
         maker, seed = self.expression(GENERATORS[type(value)]), self.call(random.getrandbits, 32)
-        self.add(f"{name} = {maker}({seed})")
+        self.copied[id(value)] = value
+        existing = self.existing(value, f"{maker}(0)")
+        self.add(f"{name} = {existing or f'{maker}({seed})'}")
+        if existing and type(value) is np.random.Generator:
+            bits = f"{name}.bit_generator"
+            self.add(f"{bits}.state = {bits}.__class__({seed}).state")
+        elif existing:
+            self.add(f"{name}.seed({seed})")
         self.generators.append(name if name in self._bound else f"a {type(value).__name__}")
         return self.named(value, name)
 

@@ -78,6 +78,11 @@ class Draft:
                     raise CannotCarry(reason, "Move it into a .py file, and import it") from error
         self.statements.append(text)
 
+    def add_unexecuted(self, text: str, stand_in: dict[str, object]) -> None:
+        """Add a definition that must not act in this process. Here, its name gets a `stand_in`."""
+        vars(self.module).update(stand_in)
+        self.statements.append(text)
+
     def expect_room(self, n_bytes: int) -> None:
         """Check that more text would fit.
 

@@ -1,56 +1,87 @@
-"""Keep the scripts of 0.4.0 and 0.5.0 working, whose runs imported the script's own file.
+"""Tell whether the runs can import a script, instead of getting copies of its values.
 
-An import skips all that stands under `if __name__ == "__main__":`, so today a script's model is carried
-like one from cells. The import remains for two cases, if it takes nothing from the model:
-
-- **The model cannot be carried whole.** The top of the script loads 100 MB or opens a database, or it
-  does something that leaves no value behind, such as `config.load("rates.yaml")`.
-- **The workspace has runs of the imported script.** Their keys have its name, so only an import reuses them.
-
-Whether the guard takes anything is read from the script's text. In this one, the model reads `PRICES`
-and `LIMIT`:
+An import executes the top level anew, so each run starts as the script does: objects that were the same
+stay the same, and a call of the model under `if __name__ == "__main__":` leaves nothing behind. But it
+skips all else that stands under that *guard* too. Whether that matters is read from the script's text.
+In this one, the model reads `PRICES` and `LIMIT`:
 
     PRICES, LIMIT = np.load("prices.npy"), 5
     if __name__ == "__main__":
-        print(LIMIT)           # harmless: a number cannot change
-        tidy(PRICES)           # a doubt: no stored run is reused, and an import gets a warning
-        LIMIT = 10             # a change: the script is never imported
+        print(LIMIT, max(PRICES))   # harmless, like a call of the model
+        tidy(PRICES)                # a doubt: carried if possible, or else imported with a warning
+        LIMIT = 10                  # a change: the script is never imported
+
+The top level must also be fit to be executed again. It is not if it gives other values each time
+(`repeatable.py`), or if it writes files or asks for input. Such a script is carried if possible.
+
+The runs import a file with `top_level`, and not the script itself. Otherwise any edit under the guard,
+such as more replicates or another plot, would be another version of the model, and no run would be reused.
 """
 
 from __future__ import annotations
 
 import ast
-import builtins
-import logging
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import EnumType
 from functools import cached_property
 from types import FunctionType, ModuleType
-from typing import Any
 
+import numpy as np
 import psutil
 
-from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS, is_own, names_bound_by
+from quorumlab.flows.python.imported.sources import (
+    DEFINITIONS,
+    FUNCTIONS,
+    is_guard,
+    is_own,
+    names_bound_by,
+    sources_of,
+)
 from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.definitions import globals_in
+from quorumlab.flows.python.notebook.lookups import (
+    is_of_own_module,
+    module_of,
+    root_of,
+    value_at,
+    word_of,
+    words_in,
+)
+from quorumlab.flows.python.notebook.module_parts import ModuleParts, parts_in
+from quorumlab.flows.python.notebook.repeatable import (
+    OF_A_PROCESS,
+    has_chance,
+    holds_generator,
+    outside_functions,
+    reads_surroundings,
+    varies_in,
+)
 from quorumlab.flows.python.notebook.script import Script, statements_in
 from quorumlab.flows.python.notebook.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
 
-ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt", "input", "stdin"})
-"""With these, the top of a script reads what only its own process has."""
-CHANCE = frozenset({"random", "sample", "now", "today", "environ", "getenv", "hash", "id"})
-STEADY_PACKAGES = frozenset(
-    {"builtins", "abc", "collections", "dataclasses", "enum", "functools", "itertools", "json"}
-    | {"logging", "math", "numba", "numpy", "os", "pandas", "pathlib", "typing", "yaml"}
+ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt"})
+"""With these, the top of a script reads its command line, which a run does not have."""
+ONLY_ONCE = frozenset({"input", "stdin", "getpass", "quorumlab"})
+"""A run cannot repeat these: it has no terminal, and must not start an experiment."""
+WRITING = frozenset(
+    {"write", "write_text", "write_bytes", "writerow", "dump", "save", "savez", "savetxt"}
+    | {"savefig", "to_csv", "to_excel", "to_json", "to_parquet", "to_pickle", "to_sql", "show"}
+    | {"FileHandler", "rmtree", "unlink", "system", "subprocess"}
 )
-"""Apart from `CHANCE`, their functions give the same values in every process."""
-OF_A_PROCESS = frozenset(
-    {"mkdtemp", "mkstemp", "TemporaryDirectory", "NamedTemporaryFile", "getpid", "uuid4"}
-    | {"time", "perf_counter", "monotonic", "now"}
+"""With these, the top of a script acts outside its process."""
+READING = frozenset(
+    {"print", "pprint", "len", "str", "repr", "format", "dumps", "info", "debug", "isinstance"}
+    | {"sum", "any", "all", "mean", "fmean", "median", "std", "stdev", "var", "count", "describe"}
+    | {"quantile", "quantiles", "percentile", "plot", "hist", "histplot", "scatter", "imshow"}
 )
-"""What these return is meant for one process. Workers must not share it, and it is new at each start."""
+"""The functions and methods of libraries that neither change an object nor return a part of it."""
+SELECTING = frozenset(
+    {"min", "max", "sorted", "list", "tuple", "set", "dict", "copy", "array", "Series", "DataFrame"}
+    | {"get", "keys", "values", "items", "most_common", "enumerate", "zip"}
+)
+"""These change nothing, but return the items. That is harmless if the items cannot change."""
 BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
 """With these, code reads or sets variables and modules that its text does not name."""
 FILE_NAME = frozenset({"stem", "with_suffix", "splitext", "basename"})
@@ -79,7 +110,8 @@ class ImportedScript:
         for part in rest:
             found = getattr(found, part, None)
         aliases = [name for name, value in cells.variables.items() if value is model]
-        defined = {name for node in script.imported for name in names_bound_by(node)}
+        above = (node for node in script.imported if node.lineno < script.calls[0][0])
+        defined = {name for node in above for name in names_bound_by(node)}
         for name in [".".join([first, *rest]), *aliases] if found is model else aliases:
             if name.partition(".")[0] in defined:
                 return cls(cells, script, name)
@@ -89,6 +121,20 @@ class ImportedScript:
     def program(self) -> str:
         """The model as `--model` takes it."""
         return f"{self.script.path}:{self.name}"
+
+    @cached_property
+    def top_level(self) -> list[ast.stmt]:
+        """The statements above the guard, without the functions and constants that only the guard uses."""
+        found = self._above
+        needed = [node for node in found if not _is_without_effect(node)]
+        binding: dict[str, list[ast.stmt]] = {}
+        for node in found:
+            for name in names_bound_by(node):
+                binding.setdefault(name, []).append(node)
+        start = {self.name.partition(".")[0], *(name for node in needed for name in _reads(node))}
+        names = self._reached(start, binding)
+        kept = [n for n in found if n in needed or not names.isdisjoint(names_bound_by(n))]
+        return found if BY_NAME & words_in(_walk(kept)) else kept
 
     @cached_property
     def executed_by_import(self) -> set[ast.AST]:
@@ -102,20 +148,20 @@ class ImportedScript:
     @cached_property
     def changes(self) -> list[str]:
         """What the model reads, and an import would certainly have differently."""
-        assigned = {name for node in self.script.guarded for name in names_bound_by(node)}
+        assigned = {name for node in self._guarded for name in names_bound_by(node)}
         for node in self._only_in_script:
             for part in ast.walk(node):
                 if isinstance(part, ast.Global):
                     assigned.update(part.names)
                 elif isinstance(getattr(part, "ctx", None), ast.Store | ast.Del):
-                    assigned.update(_reads(node) & {_root_of(part)})
-        imports = (n for n in self.script.guarded if isinstance(n, ast.Import | ast.ImportFrom))
+                    assigned.update(_reads(node) & {root_of(part)})
+        imports = (n for n in self._guarded if isinstance(n, ast.Import | ast.ImportFrom))
         again = {name for node in imports for name in names_bound_by(node)} & self._at_top.keys()
         found = sorted((assigned - again) & self._read_by_model)
-        parts = [part for node in self._only_in_script for part in ast.walk(node)]
-        if "*" in assigned or _words_in(parts) & {"globals", "exec", "modules"}:
+        parts = list(_walk(self._only_in_script))
+        if "*" in assigned or words_in(parts) & {"globals", "exec", "modules"}:
             found.append("any variable")
-        if ARGUMENTS & _words_in(self._run_by_import) and len(sys.argv) > 1:
+        if ARGUMENTS & words_in(self._run_by_import) and len(sys.argv) > 1:
             found.append("its command line")
         set_up = SetUp(self.cells, self.script, self._modules)
         settings = (n for n in (*set_up.carried, *set_up.left_out) if n in parts)
@@ -136,86 +182,118 @@ class ImportedScript:
             name
             for name, value in values.items()
             if (name in self._read_by_model and self._can_change(value))
-            or (self._reads_own_module and _is_of_own_module(value))
+            or (self._own_modules and is_of_own_module(value))
+            or (self._can_change(value) and self._parts.place_of(value))
         )
 
     @property
-    def does_more_than_values(self) -> bool:
-        """Whether an import gives the model something that its present values may lack, and loses nothing."""
-        made = _words_in(self._run_by_import)
-        if self.changes or self.doubts or made & {"random", "sample"}:
+    def is_repeatable(self) -> bool:
+        """Whether the runs can execute the top level again, and get the values that this process has."""
+        executed = self._executed(self.top_level)
+        roots = (self.cells.variables.get(root_of(node.func) or "") for node in _calls(executed))
+        words = words_in(executed) | {module_of(root).partition(".")[0] for root in roots}
+        if words & ONLY_ONCE or (words & ARGUMENTS and len(sys.argv) > 1):
             return False
-        called = [node.func for node in self._run_by_import if isinstance(node, ast.Call)]
-        for root in (_root_of(each) for each in called if not _words_in([each]) & OF_A_PROCESS):
-            if not self._is_steady(root) and not _is_of_own_module(
-                self.cells.variables.get(root or "")
-            ):
-                return False  # such as a random graph, of which each run would get another
-        functions = (
-            node for name in self._read_by_model for node in self._definitions.get(name, ())
-        )
-        words = _words_in(part for node in functions for part in ast.walk(node))
-        return bool(
-            _words_in(called) & OF_A_PROCESS
-            or words & BY_NAME
-            or ("__file__" in words and words & FILE_NAME)
-            or any(map(self._has_hidden_effect, self.executed_by_import))
-        )
-
-    def _has_hidden_effect(self, node: ast.AST) -> bool:
-        """Return whether a statement may change a module or a logger that the model uses."""
-        known, packages = self.cells.variables, {each.partition(".")[0] for each in self._modules}
-        if isinstance(node, DEFINITIONS):  # a decorator that only registers leaves no trace
-            is_carried = isinstance(node, ast.ClassDef) and node.name in self._read_by_model
-            roots = [_root_of(getattr(each, "func", each)) for each in node.decorator_list]
-            homes = {_module_of(known[root]).partition(".")[0] for root in roots if root in known}
-            others = homes - sys.stdlib_module_names - {"__main__", "quorumlab"}
-            return bool(others) and not is_carried and self.cells.has_defined(known.get(node.name))
-        if not isinstance(node, ast.Expr) or not isinstance(node.value, ast.Call):
+        guarded = {name for node in self._guarded for name in names_bound_by(node)}
+        read = {name for node in self.top_level for name in _reads(node)}
+        if (read & guarded) - self._at_top.keys():  # an earlier guard has set it
             return False
-        call = node.value
-        is_setattr = _root_of(call.func) == "setattr" and call.args
-        name = _root_of(call.args[0] if is_setattr else call.func) or ""
-        value = known.get(name)
-        if isinstance(value, logging.Logger):
-            return name in self._read_by_model
-        if is_setattr and name in known:
-            return _module_of(value).partition(".")[0] in packages - {"__main__"}
-        return self._reads_own_module and _is_of_own_module(value)
-
-    @property
-    def _reads_own_module(self) -> bool:
-        return any(map(_is_of_own_module, map(self.cells.variables.get, self._read_by_model)))
-
-    @property
-    def is_same_as_in_memory(self) -> bool:
-        """Whether an import gives the model the very values that this process has."""
-        if self.changes or self.doubts or (ARGUMENTS | CHANCE) & _words_in(self._run_by_import):
+        if has_chance(self._run_by_import, self.cells.variables) or self._shares_generator:
             return False
-        calls = (node for node in self._run_by_import if isinstance(node, ast.Call))
-        return all(self._is_steady(_root_of(call.func)) for call in calls)
-
-    def _is_steady(self, name: str | None) -> bool:
-        """Return whether the functions behind a variable give the same values in every process."""
-        if name is None:  # a method of a literal, or of what another call has returned
+        if self.needs_import:  # a copy would certainly lack something
             return True
-        value = self.cells.variables.get(name, getattr(builtins, name, None))
-        if self.cells.has_defined(value):  # its body is among `_run_by_import`
+        named = words_in(self._run_by_import)
+        return not reads_surroundings(self._run_by_import) and not varies_in(self._sources, named)
+
+    @property
+    def writes_files(self) -> bool:
+        """Whether the top level acts outside its process, which each import would repeat."""
+        executed = self._executed(self.top_level)
+        opened = (call for call in _calls(executed) if word_of(call.func) == "open")
+        given = (each for call in opened for each in _walk([*call.args, *call.keywords]))
+        modes = {str(each.value).strip("bt+") for each in given if isinstance(each, ast.Constant)}
+        is_logging = any(isinstance(n, ast.keyword) and n.arg == "filemode" for n in executed)
+        return bool(is_logging or modes & {"w", "a", "x"} or words_in(executed) & WRITING)
+
+    @property
+    def needs_own_name(self) -> bool:
+        """Whether the top level uses the name of its file, as in `Path(__file__).stem`."""
+        nodes = list(_walk(self.top_level))
+        owners = (node for node in nodes if isinstance(node, ast.Attribute) and node.attr == "name")
+        words = words_in(nodes)
+        return "__file__" in (words if words & FILE_NAME else words_in(_walk(owners)))
+
+    @property
+    def ends_with_guard(self) -> bool:
+        """Whether an import of the script itself executes nothing that this process has not."""
+        has_else = any(is_guard(node) and node.orelse for node in self.script.tree.body)
+        return not has_else and self._above == self.script.imported
+
+    @property
+    def needs_import(self) -> bool:
+        """Whether the top level gives the model something that no value shows."""
+        called = [call.func for call in _calls(self._run_by_import)]
+        if self.needs_own_name or words_in(called) & OF_A_PROCESS:
             return True
-        return _module_of(value).partition(".")[0] in STEADY_PACKAGES
+        if words_in(self._code_of(self._read_by_model)) & BY_NAME:
+            return True
+        effects = (node.value for node in self.executed_by_import if isinstance(node, ast.Expr))
+        roots = (self.cells.variables.get(root_of(call.func) or "") for call in _calls(effects))
+        return bool(self._own_modules) and any(map(is_of_own_module, roots))
+
+    @property
+    def _shares_generator(self) -> bool:
+        """Whether all runs would draw the same numbers from a generator that the top level has made."""
+        names = self._reached({self.name.partition(".")[0]}, self._definitions) - self._reseeded
+        return any(holds_generator(self.cells.variables.get(name)) for name in names)
+
+    @cached_property
+    def _reseeded(self) -> set[str]:
+        """The generators that only the model uses, and that it seeds itself."""
+        code = self._code_of(self._reached({self.name.partition(".")[0]}, self._definitions))
+        names = {root_of(call.func) or "" for call in _calls(code) if word_of(call.func) == "seed"}
+        at_top = (node for each in self.top_level for node in outside_functions(each))
+        used = {n.id for n in at_top if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Load)}
+        return names - used
 
     def _harmless_uses(self, node: ast.AST) -> Iterator[ast.AST]:
-        """Yield the expressions whose value is only printed, measured, called, or passed as the model."""
+        """Yield the variables that a statement only reads, calls, or passes as the model."""
         for part in ast.walk(node):
+            used: list[ast.expr] = []
             match part:
-                case ast.Call(ast.Name("print" | "len"), arguments):
-                    yield from arguments
                 case ast.Call(function):
                     yield function
+                    used = self._only_read_by(part)
                 case ast.FormattedValue(value) | ast.Attribute(value, "shape" | "size"):
-                    yield value
+                    used = [value]
+                case ast.Compare(left, _, others):
+                    used = [left, *others]
+                case ast.For(_, items) | ast.comprehension(_, items) if self._is_flat(items):
+                    used = [items]
+                case ast.Attribute(ctx=ast.Load()) | ast.Subscript(ctx=ast.Load()):
+                    if isinstance(value_at(part, self.cells.variables), IMMUTABLE):
+                        used = [part]
                 case ast.keyword("model", value):
                     yield value
+            yield from map(_beginning_of, used)
+
+    def _only_read_by(self, call: ast.Call) -> list[ast.expr]:
+        """Return the arguments and the object of a call, as far as it certainly leaves them alone."""
+        callee = value_at(call.func, self.cells.variables)
+        if self.cells.has_defined(callee) or is_of_own_module(callee):
+            return []
+        given = [*call.args, *([call.func.value] if isinstance(call.func, ast.Attribute) else [])]
+        if word_of(call.func) in SELECTING:
+            return list(filter(self._is_flat, given))
+        return given if word_of(call.func) in READING else []
+
+    def _is_flat(self, node: ast.expr) -> bool:
+        """Return whether an expression is a container whose items cannot change."""
+        value = value_at(node, self.cells.variables)
+        if isinstance(value, np.ndarray):
+            return value.ndim == 1 and not value.dtype.hasobject
+        is_container = isinstance(value, list | tuple | set | dict)
+        return is_container and not any(self._can_change(part) for _, part in parts_in(value))
 
     def _can_change(self, value: object) -> bool:
         if isinstance(value, tuple | frozenset):
@@ -228,7 +306,7 @@ class ImportedScript:
     def _at_top(self) -> dict[str, list[ast.stmt]]:
         """For each variable, the imported statements that set it, or may change or share its value."""
         found: dict[str, list[ast.stmt]] = {}
-        for node in self.script.imported:
+        for node in self._above:
             names = set(names_bound_by(node))
             if not isinstance(node, DEFINITIONS):
                 names |= {n for n in _reads(node) if self._can_change(self.cells.variables.get(n))}
@@ -249,8 +327,7 @@ class ImportedScript:
         """The variables that the model reads, and those from which the import makes them."""
         first = self.name.partition(".")[0]
         found = self._reached({first}, self._at_top)
-        functions = (node for name in found for node in self._definitions.get(name, ()))
-        if BY_NAME & _words_in(part for node in functions for part in ast.walk(node)):
+        if BY_NAME & words_in(self._code_of(found)):
             return found | self._at_top.keys()
         while True:  # `alias = PRICES` at the top lets the guard change `PRICES` by another name
             statements = (node for name in found for node in self._at_top.get(name, ()))
@@ -264,21 +341,75 @@ class ImportedScript:
     def _only_in_script(self) -> list[ast.stmt]:
         """The guarded statements, and the definitions that they use other than through the model."""
         others = {name: nodes for name, nodes in self._definitions.items() if name != self.name}
-        names = self._reached({n for node in self.script.guarded for n in _reads(node)}, others)
-        return [*self.script.guarded, *(node for name in names for node in others.get(name, ()))]
+        names = self._reached({n for node in self._guarded for n in _reads(node)}, others)
+        return [*self._guarded, *(node for name in names for node in others.get(name, ()))]
+
+    @property
+    def _line(self) -> int:
+        """The line of the top level that is being executed."""
+        return self.script.calls[0][0]
+
+    @cached_property
+    def _above(self) -> list[ast.stmt]:
+        """The statements outside the guard that this process has executed."""
+        return [node for node in self.script.imported if node.lineno < self._line]
+
+    @cached_property
+    def _guarded(self) -> list[ast.stmt]:
+        """The guarded statements that have begun. The later ones have changed nothing yet."""
+        return [node for node in self.script.guarded if node.lineno <= self._line]
 
     @cached_property
     def _run_by_import(self) -> list[ast.AST]:
         """The nodes that an import executes to make what the model reads."""
-        statements = {node for name in self._read_by_model for node in self._at_top.get(name, ())}
-        nodes = [part for node in statements for part in _outside_functions(node)]
-        called = {_root_of(node.func) or "" for node in nodes if isinstance(node, ast.Call)}
-        names = self._reached(called, self._definitions) & self._definitions.keys()
-        return nodes + [part for name in names for part in ast.walk(self._definitions[name][0])]
+        names = self._read_by_model - self._reseeded
+        statements = {node for name in names for node in self._at_top.get(name, ())}
+        seeding = (node for node in self.top_level if "seed" in words_in(outside_functions(node)))
+        return self._executed(statements.union(n for n in seeding if isinstance(n, ast.Expr)))
+
+    def _executed(self, statements: Iterable[ast.stmt]) -> list[ast.AST]:
+        """Return the nodes of some statements, with those of the definitions that they call."""
+        nodes = [part for node in statements for part in outside_functions(node)]
+        called = {root_of(call.func) or "" for call in _calls(nodes)}
+        return nodes + list(self._code_of(self._reached(called, self._definitions)))
+
+    def _code_of(self, names: Iterable[str]) -> Iterator[ast.AST]:
+        return _walk(node for name in names for node in self._definitions.get(name, ()))
 
     @property
     def _modules(self) -> set[str]:
-        return {_module_of(self.cells.variables.get(name)) for name in self._read_by_model}
+        return {module_of(self.cells.variables.get(name)) for name in self._read_by_model}
+
+    @cached_property
+    def _own_modules(self) -> list[ModuleType]:
+        """The user's modules that the model uses, directly or not."""
+        statements = [node for name in self._read_by_model for node in self._at_top.get(name, ())]
+        modules = self._imported_in(_walk(statements))
+        return [source.module for module in modules for source in sources_of(module)]
+
+    @property
+    def _sources(self) -> list[ModuleType]:
+        """The user's modules from which the top level takes values for the model."""
+        named = words_in(self._run_by_import)
+        values = {name: self.cells.variables.get(name) for name in self._read_by_model}
+        data = {n for n, v in values.items() if not callable(v) and not isinstance(v, ModuleType)}
+        statements = [node for name in named | data for node in self._at_top.get(name, ())]
+        return self._imported_in(n for node in statements for n in outside_functions(node))
+
+    def _imported_in(self, nodes: Iterable[ast.AST]) -> list[ModuleType]:
+        """Return the user's modules that some nodes import."""
+        names = set[str]()
+        for node in nodes:
+            if isinstance(node, ast.Import):
+                names.update(alias.name for alias in node.names)
+            elif isinstance(node, ast.ImportFrom):
+                origin = self.cells.origin_of(node)
+                names.update([origin, *(f"{origin}.{alias.name}" for alias in node.names)])
+        return list(filter(is_own, (sys.modules[name] for name in names & sys.modules.keys())))
+
+    @cached_property
+    def _parts(self) -> ModuleParts:
+        return ModuleParts(self.cells, [module.__name__ for module in self._own_modules])
 
     @staticmethod
     def _reached(names: set[str], statements: dict[str, list[ast.stmt]]) -> set[str]:
@@ -302,30 +433,24 @@ def _reads(node: ast.stmt) -> set[str]:
     return {*(name for name, _ in globals_in(code)), *declared}
 
 
-def _root_of(node: ast.AST) -> str | None:
-    """Return the variable at the beginning of `a.b[0].c`."""
+def _is_without_effect(node: ast.stmt) -> bool:
+    """Return whether a statement only gives a name to a function, or to a value that needs no call."""
+    if isinstance(node, FUNCTIONS):
+        return not node.decorator_list and not _calls(outside_functions(node))
+    is_named = isinstance(node, ast.Assign) and all(isinstance(t, ast.Name) for t in node.targets)
+    return is_named and not _calls(ast.walk(node))
+
+
+def _beginning_of(node: ast.AST) -> ast.AST:
+    """Return the node of `a` in `a.b[0].c`."""
     while isinstance(node, ast.Attribute | ast.Subscript):
         node = node.value
-    return node.id if isinstance(node, ast.Name) else None
+    return node
 
 
-def _outside_functions(node: ast.AST) -> Iterator[ast.AST]:
-    yield node
-    for child in ast.iter_child_nodes(node):
-        if not (isinstance(node, FUNCTIONS) and child in node.body):
-            yield from _outside_functions(child)
+def _calls(nodes: Iterable[ast.AST]) -> list[ast.Call]:
+    return [node for node in nodes if isinstance(node, ast.Call)]
 
 
-def _words_in(nodes: Iterable[ast.AST]) -> set[str]:
-    return {getattr(node, "id", "") or str(getattr(node, "attr", "")) for node in nodes}
-
-
-def _module_of(value: Any) -> str:
-    if isinstance(value, ModuleType):
-        return value.__name__
-    return str(getattr(value, "__module__", None) or type(value).__module__)
-
-
-def _is_of_own_module(value: object) -> bool:
-    name = _module_of(value)
-    return name != "__main__" and name in sys.modules and is_own(sys.modules[name])
+def _walk(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    return (part for node in nodes for part in ast.walk(node))

@@ -8,8 +8,9 @@ may fill such a table itself. So the executed statements are searched for:
 - calls for their effect, such as `rates.load("b.yaml")`, if the function's source changes a global
   variable or its own object.
 
-A later `reload` of the module undoes the change. The search reads only source, and can be wrong, so its
-findings are warnings.
+The object may be named through an alias, as after `table = rates.TABLE`. `aliases_changed` finds those, and
+the model's file gets their present content. A later `reload` of the module undoes a change. The search
+reads only source, and can be wrong, so its findings are warnings.
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ from __future__ import annotations
 import ast
 import inspect
 import re
-from collections.abc import Iterable, Iterator, Sequence
+import sys
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import NamedTuple
 
@@ -25,12 +28,15 @@ from quorumlab.flows.python.imported.bytecode import functions_in
 from quorumlab.flows.python.imported.sources import (
     DEFINITIONS,
     FUNCTIONS,
+    file_of,
     is_own,
     names_bound_by,
     sources_of,
 )
 from quorumlab.flows.python.notebook.cell_source import tree_of
 from quorumlab.flows.python.notebook.cells import Cells, is_source_of
+from quorumlab.flows.python.notebook.lookups import iterated_by, root_of, value_at
+from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.set_up import CHANGING_METHODS, SetUp
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.user_models.model_process.protocol import is_own_file
@@ -55,13 +61,44 @@ class LostChange(NamedTuple):
         )
 
 
+class ChangedAlias(NamedTuple):
+    """A statement that changes a part of a module through another name."""
+
+    statement: ast.AST
+    value: object
+    """The part. If the name is the variable of a loop, all that the loop goes through."""
+    file: str
+
+
+def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
+    """Return the statements like `ward["beds"] = 3`, where `ward` is `config.SETTINGS["ward"]`."""
+    variables = cells.visible
+    found = []
+    for statement in cells.executed:
+        for name in filter(None, map(root_of, _changed_by(statement))):
+            value = variables.get(name)
+            place = None if id(value) in cells.imported else parts.place_of(value)
+            if place is None:
+                continue
+            for loop in (node for node in cells.executed if isinstance(node, ast.For)):
+                if name in names_bound_by(loop.target) and statement in ast.walk(loop):
+                    value = value_at(iterated_by(loop.iter), variables)
+            found.append(ChangedAlias(statement, value, Path(file_of(sys.modules[place[0]])).name))
+    return found
+
+
 def lost_changes(
     cells: Cells,
     modules: Iterable[ModuleType],
     passed: Sequence[object],
     set_up: SetUp | None = None,
+    aliases: Sequence[ChangedAlias] = (),
+    copied: Collection[int] = (),
 ) -> list[LostChange]:
-    """Return the last change of each file that runs import. `passed` objects reach them anyway."""
+    """Return the last change of each file that runs import.
+
+    `passed` objects reach them anyway, and so do those whose ids are `copied`.
+    """
     homes: dict[int, str] = {}
     for source in (each for module in filter(is_own, modules) for each in sources_of(module)):
         members = (v for v in vars(source.module).values() if not isinstance(v, ModuleType))
@@ -69,6 +106,13 @@ def lost_changes(
     found: dict[str, ast.AST] = {}
     for statement in cells.executed:
         if set_up is not None and statement in set_up.carried:
+            continue
+        own = [alias for alias in aliases if alias.statement is statement]
+        if own:
+            lost = (
+                a for a in own if id(a.value) not in copied and id(a.value) not in map(id, passed)
+            )
+            found |= {alias.file: statement for alias in lost}
             continue
         match statement:
             case ast.Expr(ast.Call(function, [module])) if ast.unparse(function).endswith("reload"):

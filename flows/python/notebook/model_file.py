@@ -33,7 +33,8 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import partial
 from importlib.machinery import PathFinder
 from itertools import pairwise
 from pathlib import Path
@@ -45,7 +46,9 @@ from quorumlab.flows.python.model_objects import expect_unchanged
 from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.definitions import Definitions, refusing
 from quorumlab.flows.python.notebook.draft import Draft
-from quorumlab.flows.python.notebook.lost_changes import LostChange, lost_changes
+from quorumlab.flows.python.notebook.left_state import Change, LeftState, left_state
+from quorumlab.flows.python.notebook.lost_changes import LostChange, aliases_changed, lost_changes
+from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from quorumlab.flows.python.notebook.set_up import SetUp
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
@@ -68,11 +71,13 @@ class ModelFile:
     text: str
     model: str
     """The name of the model in it, if it has one."""
-    lookups: dict[str, str]
+    lookups: dict[str, str] = field(default_factory=dict)
     """For each parameter, the function that returns a value by its label, as `MODULE:NAME`."""
-    generators: list[str]
-    lost: list[LostChange]
+    generators: Sequence[str] = ()
+    lost: Sequence[LostChange] = ()
     """What cells have changed in other modules, and the file does not have."""
+    left_state: Sequence[str] = ()
+    """The variables in the file that may hold what an earlier call of the model has left."""
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
@@ -119,40 +124,60 @@ class ModelFile:
         write_whole(self.path, f"{heading} {_checksum(self.text)}\n{self.text}")
 
 
+def path_of_file(title: str, cells: Cells, model: object) -> Path:
+    """Return where the file for a model of `__main__`, or for None, is written."""
+    # Beside a script, the model finds its files from `__file__`.
+    folder = cells.script.path.parent if cells.script and model else project_folder()
+    return folder / f"{title}{OF_CELLS}.py"
+
+
 def model_file(
-    title: str, model: object, choices: Choices, passed: Sequence[object] = ()
+    title: str,
+    model: object,
+    choices: Choices,
+    passed: Sequence[object] = (),
+    home: ModuleType | None = None,
 ) -> ModelFile:
     """Return the file for a model of `__main__`, or for None, and for the values of parameters.
 
-    `passed` objects reach the runs as parameters, with whatever was changed in them.
+    `passed` objects reach the runs as parameters, with whatever was changed in them. `home` is the module
+    of a model that is imported.
 
     Raises:
         ConfigurationError: something that they need cannot be carried.
     """
     state, cells, shared = random.getstate(), Cells.of(model), dict[int, object]()
-    # Beside a script, the model finds its files from `__file__`.
-    folder = cells.script.path.parent if cells.script and model else project_folder()
-    path = folder / f"{title}{OF_CELLS}.py"
+    path = path_of_file(title, cells, model)
+    drafted = partial(_drafted, cells, path, model, choices, shared)
     try:
         # The first draft shows which values are shared, and which modules the model uses.
-        writer, name, lookups = _drafted(cells, path, model, choices, shared)
-        sources = [source for each in _own(writer.draft.modules) for source in sources_of(each)]
-        modules = writer.draft.modules | {n for source in sources for n in source.imports()}
+        writer, name, lookups = drafted(ModuleParts(cells, ()))
+        modules = _with_imports(writer.draft.modules | ({home.__name__} if home else set()))
         set_up = SetUp(cells, cells.script, modules) if cells.script and model else None
+        parts = ModuleParts(cells, modules)
+        aliases = aliases_changed(cells, parts) if model else []
+        changed_parts = [each.value for each in aliases if parts.place_of(each.value)]
         n_further_drafts = 0
-        if shared:
-            n_further_drafts += 1
-        if set_up is not None and set_up.carried:  # its values may show more that is shared
-            n_further_drafts += 1
+        if shared or any(map(parts.place_of, writer.copied.values())):
+            n_further_drafts = 1
+        if changed_parts or (set_up and set_up.carried):  # these may show more that is shared
+            n_further_drafts = 2
         for _ in range(n_further_drafts):
-            writer, name, lookups = _drafted(cells, path, model, choices, shared, set_up)
+            writer, name, lookups = drafted(parts, set_up, changed_parts)
     finally:
         random.setstate(state)  # the draft has seeded generators from it
         gc.collect()  # until then, its classes are among those of their bases
     draft, own = writer.draft, _own(writer.draft.modules)
-    _expect_no_secret([*draft.head, *draft.statements])
+    expect_no_secret([*draft.head, *draft.statements])
+    left = left_state(cells, model, cells.blocks) if model else LeftState([], [])
+    assigned = set_up.changed_names if set_up else set()
+    # These differ from their files on purpose, or since a call of the model has changed them.
+    changed = {
+        *assigned,
+        *(key for each in left.changes for _, key in each.way if type(key) is str),
+    }
+    changed |= parts.variables_with([*writer.copied.values(), *(c.holder for c in left.changes)])
     for module in own:
-        changed = set_up.changed_names if set_up else ()
         expect_unchanged(sources_of(module), title, is_from_cells=True, carried=changed)
     first = [*_search_path(draft), *draft.head, *draft.imports]
     return ModelFile(
@@ -161,8 +186,23 @@ def model_file(
         model=name,
         lookups=lookups,
         generators=sorted(set(writer.generators)),
-        lost=lost_changes(cells, own, passed, set_up),
+        lost=lost_changes(cells, own, passed, set_up, aliases, writer.copied),
+        left_state=sorted({c.label for c in left.state if _is_written(c, writer, assigned)}),
     )
+
+
+def _with_imports(modules: set[str]) -> set[str]:
+    """Return the names of some modules, with those of all that the user's modules among them import."""
+    sources = [source for each in _own(modules) for source in sources_of(each)]
+    found = modules | {name for source in sources for name in source.imports()}
+    return found | {source.module.__name__ for source in sources}
+
+
+def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool:
+    """Return whether the file has a changed value. Otherwise the runs import it anew."""
+    cells, holder = writer.cells, change.holder
+    is_of_cells = holder is cells.variables or cells.has_defined(holder)
+    return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
 
 
 def _drafted(
@@ -171,12 +211,14 @@ def _drafted(
     model: object,
     choices: Choices,
     shared: dict[int, object],
+    parts: ModuleParts,
     set_up: SetUp | None = None,
+    changed_parts: Sequence[object] = (),
 ) -> tuple[Definitions, str, dict[str, str]]:
     """Return what has written a draft, the name of the model in it, and the `lookups`."""
     is_lazy = cells.variables.get("annotations") is __future__.annotations
     draft = Draft(path, cells.variables, has_lazy_annotations=is_lazy)
-    writer, lookups = Definitions(cells, draft, shared), {}
+    writer, lookups = Definitions(cells, draft, shared, parts), {}
     if set_up is not None:
         set_up.write(writer)
     with refusing(f"model={path.stem.removesuffix(OF_CELLS)}"):
@@ -197,10 +239,19 @@ def _drafted(
             writer.add(f"def {lookup}(_label):\n    return {table}[_label]")
         lookups[parameter] = f"{path.stem}:{lookup}"
     writer.finish()
+    for part in changed_parts:  # the model may read them only through their module
+        with refusing("".join(parts.place_of(part) or ())):
+            writer.expression(part)
+        writer.finish()
     return writer, name, lookups
 
 
-def _expect_no_secret(statements: Iterable[str]) -> None:
+def expect_no_secret(statements: Iterable[str]) -> None:
+    """Check that a file would hold no key or password.
+
+    Raises:
+        ConfigurationError: it seems to.
+    """
     for statement in statements:
         if is_secret("", statement.encode()):
             raise ConfigurationError(

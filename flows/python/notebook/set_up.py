@@ -103,7 +103,7 @@ class SetUp:
                 continue
             self.changed_names.update(re.findall(r"\w+", target))
             if target == filled:  # in place, because other modules may have imported it
-                content = writer.expression(value.copy())
+                content = writer.expression(writer.stand_in_for(value))
                 method = "extend" if isinstance(value, list) else "update"
                 texts += [f"{target}.clear()", f"{target}.{method}({content})"]
             else:

@@ -10,8 +10,10 @@ draft as statements:
     np.sqrt                     `from numpy import sqrt as _sqrt`, and then `_sqrt`
     an instance of `Shop`       a statement that makes it, one that sets its attributes, and then `_shop`
 
-Two things need care:
+Three things need care:
 
+- An object may be a part of another module, such as `config.SETTINGS["ward"]`. It is then looked up there
+  and filled, instead of being made (`module_parts.py`).
 - If two variables hold the same list, the model may change it through one and read it through the
   other. Such a *shared* container must be written once, under a name. That shows only when it is reached
   for the second time, so `model_file.py` then writes the draft again.
@@ -30,8 +32,9 @@ import os
 import sys
 import zlib
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from enum import Enum
 from itertools import accumulate
 from pathlib import Path, PurePath
@@ -43,6 +46,13 @@ import numpy as np
 from quorumlab.flows.python.imported.sources import is_own
 from quorumlab.flows.python.notebook.cells import CannotCarry, Cells
 from quorumlab.flows.python.notebook.draft import Draft
+from quorumlab.flows.python.notebook.module_parts import (
+    CONTAINERS,
+    EXISTING,
+    ModuleParts,
+    Place,
+    source_of,
+)
 from quorumlab.flows.python.notebook.outline import outline
 from quorumlab.sim_core.system.folders.project import project_folder
 
@@ -56,12 +66,23 @@ IN_THE_MODEL = "Create it inside the model, and delete the one outside with `del
 class Values(ABC):
     """Turns objects into expressions, and adds the statements that these need to a draft."""
 
-    def __init__(self, cells: Cells, draft: Draft, shared: dict[int, object]) -> None:
+    def __init__(
+        self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
+    ) -> None:
         """`shared` are the containers that are reached twice, by id. If it grows, write again."""
         self.cells, self.draft, self._shared = cells, draft, shared
         self.names: dict[int, tuple[str, object]] = {}
         """The name of each object that has one, by id. The object is kept, so its id stays taken."""
+        self.copied: dict[int, object] = {}
+        """The changeable objects whose present content is written, by id."""
         self._seen: dict[int, object] = {}
+        self._parts = parts
+        self._inside: Place = ()
+        """The place of the part whose content is being written."""
+        self._originals: dict[int, object] = {}
+        """What the copies of `as_it_is` stand for, by the ids of the copies."""
+        self._existing = ""
+        """The name of the file's function that looks parts up."""
         self._roots = {project_folder()} if cells.script else set()
         """The folders of which each run of a script gets a private copy."""
         if cells.script and not draft.path.is_relative_to(project_folder()):
@@ -106,6 +127,24 @@ class Values(ABC):
             return self._container(value, name)
         return self.definition(value, name) or self._constant(value) or self._object(value, name)
 
+    def existing(self, value: object, new: str) -> str | None:
+        """Return an expression for the object in its module, if a value is a part of one.
+
+        It gives `new` if the place is missing, and also in the draft, whose statements must not change
+        the caller's objects.
+        """
+        if self._parts.place_of(value, self._inside) is None:
+            return None
+        if not self._existing:
+            self._existing = self.draft.new_name("existing")
+            stand_in: dict[str, object] = {self._existing: lambda new, *_: new}
+            self.draft.add_unexecuted(EXISTING.format(name=self._existing), stand_in)
+        places = (
+            f"lambda: {source_of(self.expression(sys.modules[module]), steps)}"
+            for module, *steps in self._parts.places_of(value)
+        )
+        return f"{self._existing}({new}, {', '.join(places)})"
+
     def call(self, function: object, *arguments: object) -> str:
         """Return the expression of a call."""
         return f"{self.expression(function)}({self._listed(arguments)})"
@@ -141,7 +180,33 @@ class Values(ABC):
             callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object
         )
         home = self.home_of(value) if is_data else None
-        return copy.copy(value) if home and is_own(sys.modules[home[0]]) else value
+        return self.stand_in_for(value) if home and is_own(sys.modules[home[0]]) else value
+
+    def stand_in_for(self, value: object) -> object:
+        """Return a shallow copy, whose expression is the content of a value and not its place."""
+        copied = copy.copy(value)
+        self.copied |= {id(value): value, id(copied): copied}
+        self._originals[id(copied)] = value
+        return copied
+
+    @contextmanager
+    def _content_of(self, value: object) -> Iterator[None]:
+        """Within the block, what only this value holds is written as a plain copy."""
+        self.copied[id(value)] = value
+        outer = self._inside
+        original = self._originals.get(id(value), value)
+        self._inside = self._parts.place_of(original, outer) or outer
+        try:
+            yield
+        finally:
+            self._inside = outer
+
+    def _fill(self, name: str, value: Any) -> None:
+        """Replace the items that an import has given to a part of a module."""
+        kind = next(each for each in (dict, set, list, deque) if isinstance(value, each))
+        content = self._display(list(value) if kind is deque else kind(value))
+        self.add(f"{name}.clear()")
+        self.add(f"{name}.{'update' if kind in (dict, set) else 'extend'}({content})")
 
     def _compressed(self, content: bytes) -> bytes:
         """Compress in parts, to give up early on data that is far too large."""
@@ -179,14 +244,21 @@ class Values(ABC):
     def _container(self, value: Any, name: str) -> str:
         if id(value) in self._seen:
             self._shared[id(value)] = value
-        if id(value) not in self._shared:
-            self._seen[id(value)] = value
-            return self._display(value)
-        name = self.named(value, name or self.draft.new_name("shared"))
-        self.add(f"{name} = {self._display(type(value)())}")
-        fill = "+=" if type(value) is list else "|="
-        self.add(f"{name} {fill} {self._display(value)}")
-        return name
+        self._seen[id(value)] = value
+        existing = self.existing(value, "set()" if type(value) is set else repr(type(value)()))
+        with self._content_of(value):
+            if existing:
+                name = self.named(value, name or self.draft.new_name("part"))
+                self.add(f"{name} = {existing}")
+                self._fill(name, value)
+                return name
+            if id(value) not in self._shared:
+                return self._display(value)
+            name = self.named(value, name or self.draft.new_name("shared"))
+            self.add(f"{name} = {self._display(type(value)())}")
+            fill = "+=" if type(value) is list else "|="
+            self.add(f"{name} {fill} {self._display(value)}")
+            return name
 
     def _display(self, value: Any) -> str:
         self.draft.expect_room(len(value))
@@ -213,15 +285,40 @@ class Values(ABC):
         return None
 
     def _object(self, value: Any, name: str) -> str:
-        parts = self._as_view(value, name) or _parts_of(value)
-        maker, arguments, state, items, pairs, setter = parts
-        if type(value).__module__.startswith("pandas."):
-            state = _without_cache(state)
-        made = self.call(maker, *arguments)
+        view = self._as_view(value, name)
+        maker, arguments, *rest = view or _parts_of(value)
+        with self._content_of(value):
+            made = self.call(maker, *arguments)
         if id(value) in self.names:  # one of the arguments refers to it
             return self.names[id(value)][0]
         name = self.named(value, name or self.draft.new_name(type(value).__name__.lower()))
-        self.add(f"{name} = {made}")
+        if isinstance(value, np.ndarray) and not view:
+            self.add(f"{name} = {made}")
+            self._add_state(value, name, *rest)
+            self._move_into_module(value, name)
+            return name
+        existing = self.existing(value, made)
+        self.add(f"{name} = {existing or made}")
+        with self._content_of(value):
+            if existing and isinstance(value, CONTAINERS):
+                self._fill(name, value)
+                rest[1:3] = None, None
+            self._add_state(value, name, *rest)
+        return name
+
+    def _move_into_module(self, array: object, name: str) -> None:
+        """Write the finished copy of an array into the memory of the module's array, if it is one."""
+        existing = self.existing(array, name)
+        if existing:
+            self.add(f"{existing}[...] = {name}")
+            self.add(f"{name} = {existing}")
+
+    def _add_state(
+        self, value: Any, name: str, state: Any, items: Any, pairs: Any, setter: Any
+    ) -> None:
+        """Add what `__reduce_ex__` has given besides the maker and its arguments."""
+        if type(value).__module__.startswith("pandas."):
+            state = _without_cache(state)
         items = list(items or ())
         if items:
             self.add(f"{name}.extend([{self._listed(items)}])")
@@ -235,14 +332,17 @@ class Values(ABC):
             self.add(f"{name}.__setstate__({self.expression(state)})")
         elif state is not None:
             self._add_attributes(value, name, *(state if type(state) is tuple else (state, {})))
-        return name
 
     def _as_view(self, value: Any, name: str) -> tuple[Any, ...] | None:
-        """Return the parts of a variable's array, if it shares its memory with that of another."""
-        if not name or type(value) is not np.ndarray:
+        """Return the parts of a variable's array, if it shares its memory with another's or a module's."""
+        if type(value) is not np.ndarray:
             return None
         whole = value.base if type(value.base) is np.ndarray else value
-        if self._seen.setdefault(id(whole), value) is not value:
+        self.copied[id(whole)] = whole
+        is_of_module = self._parts.place_of(whole, self._inside) is not None
+        if not name and not is_of_module:
+            return None
+        if self._seen.setdefault(id(whole), value) is not value or is_of_module:
             self._shared[id(whole)] = whole
         is_plain = whole.flags.c_contiguous and not whole.dtype.hasobject
         if whole is value or id(whole) not in self._shared or not is_plain:

@@ -1,6 +1,10 @@
 """Scripts that change their variables under `if __name__ == "__main__":`, and then pass their model.
 
 By hand, the same script runs in a plain interpreter, where `sweep` is a loop over the model.
+Each call of that loop is made in a fork, because runs do not see each other's changes.
+
+A script may try its model once before the sweep, which is a *pilot call*. The runs must then give the
+numbers of the script without that call, or else a warning must name the variable that holds its state.
 """
 
 import decimal
@@ -26,23 +30,54 @@ QUICK = (
     *("executor=inline", "tracking=off", "output.plots=false", "validation=off"),
     *("check_seed=false", "output.tables=false"),
 )
+LEFT_STATE = r"was called before this experiment, and changes (.*?)\. Every"
 SIZES, SEEDS, STEPS = [1, 2], [3, 4], 3
-HELPER = "RATE = 1\nTABLE = {'a': 1}\n"
+HELPER = """\
+import types
+import numpy as np
+RATE = 1
+TABLE = {'a': 1}
+SETTINGS = {'ward': {'beds': 1, 'staff': [1, {'night': 1}]}, 'shifts': [[1], [1]]}
+class Clinic:
+    rooms = {'n': 1}
+    def __init__(self):
+        self.desk = types.SimpleNamespace(n=1, queue=[1])
+CLINIC, GRID, LOG, N_CALLS = Clinic(), np.ones((2, 2)), {'seen': []}, 0
+def desk():
+    return CLINIC.desk
+def count():
+    global N_CALLS
+    N_CALLS += 1
+    return N_CALLS
+def total():
+    ward = SETTINGS['ward']
+    numbers = [ward['beds'], ward['staff'][1]['night'], *SETTINGS['shifts'][1], Clinic.rooms['n']]
+    numbers += [CLINIC.desk.n, *CLINIC.desk.queue, *GRID[1]]
+    return sum(10**n * number for n, number in enumerate(numbers))
+"""
 HEAD = """\
-import collections, dataclasses, decimal, functools, json, os, pathlib, random, sys, threading
+import collections, dataclasses, decimal, functools, itertools, json, os, pathlib, random, sys, threading
 import numpy as np
 import oracle_helper
 """
 BY_HAND = f"""
-import json, runpy, sys
+import json, os, runpy, sys
 def result(model, size, seed):
     made = model(size=size, seed=seed)
     for _ in range({STEPS} * isinstance(model, type)):
         made.step()
     return made.metrics() if isinstance(model, type) else made
+def in_fork(*arguments):
+    reading, writing = os.pipe()
+    if not os.fork():
+        os.write(writing, json.dumps(result(*arguments)).encode())
+        os._exit(0)
+    os.close(writing)
+    os.wait()
+    return json.loads(os.read(reading, 2**16))
 found = []
 def sweep(model):
-    found.append([result(model, size, seed) for size in {SIZES} for seed in {SEEDS}])
+    found.append([in_fork(model, size, seed) for size in {SIZES} for seed in {SEEDS}])
 runpy.run_path(sys.argv.pop(1), {{"sweep": sweep}}, "__main__")
 print(json.dumps(found))
 """
@@ -54,6 +89,8 @@ class Variable(NamedTuple):
     start: str
     read: str
     changes: tuple[str, ...]
+    write: str = "pass"
+    """What the model does before it reads."""
 
 
 VARIABLES = [
@@ -88,6 +125,33 @@ VARIABLES = [
     Variable("", "(decimal.Decimal(1) / 3)", ("decimal.getcontext().prec = K",)),
     Variable("", "int(os.environ.get('ORACLE_V', 0))", ("os.environ['ORACLE_V'] = str(K)",)),
 ]
+ALIASES = [
+    Variable(f"V = oracle_helper.{place}", "oracle_helper.total()", changes, write)
+    for place, write, changes in [
+        ("SETTINGS['ward']", "V['beds'] = size", ("V['staff'][1]['night'] = K",)),
+        ("SETTINGS['ward']['staff'][1]", "V['night'] = size", ()),
+        ("SETTINGS['ward']", "pass", ("V['beds'] = K", "V.update(beds=K)")),
+        ("SETTINGS['shifts'][1]", "V[0] = size", ("V.append(K)",)),
+        ("Clinic.rooms", "V['n'] = size", ()),
+        ("CLINIC.desk", "V.n = size", ("V.queue.append(K)",)),
+        ("desk().queue", "V[:] = [size]", ()),
+        ("GRID[1]", "V[0] = size", ("V[1] = K",)),
+    ]
+]
+"""Names for parts of another module, which that module reads."""
+STATES = [
+    Variable("V = []", "len(V)", (), "V.append(size)"),
+    Variable("V = {'n': 0}", "V['n']", (), "V['n'] += size"),
+    Variable("V = 0", "V", (), "V += size"),
+    Variable("V = collections.Counter()", "V['a']", (), "V.update('a' * size)"),
+    Variable("class V:\n    n = 0", "V.n", (), "V.n += size"),
+    Variable("V = itertools.count()", "next(V)", ()),
+    Variable("V = oracle_helper.LOG['seen']", "len(V)", (), "V.append(size)"),
+    Variable("", "oracle_helper.count()", ()),
+    Variable("V = []", "len(V)", (), "V.clear(); V.append(size)"),
+]
+"""What a pilot call changes. The last one is reset by the model."""
+PILOT = "tried = model(size=5); getattr(tried, 'step', int)()"
 UNSTORABLE = Variable("V = threading.Lock()", "V.locked()", ())
 MODELS = (
     "def model(size=1, seed=0):\n    return numbers(size, random.Random(seed))",
@@ -103,9 +167,13 @@ class model:
 
 
 def script_of(seed):
-    """Return the text of a seed's script, and whether quorumlab may refuse it."""
+    """Return the text of a seed's script, whether quorumlab may refuse it, and whether it may warn of state."""
     rng = random.Random(f"guarded {seed}")
     chosen = rng.sample(VARIABLES, rng.randint(1, 4)) + [UNSTORABLE] * (rng.random() < 0.12)
+    # A generator of its own, so that the other draws of a seed stay as they were.
+    more = random.Random(f"state {seed}")
+    states = more.sample(STATES, more.choice((0, 1, 2)))
+    chosen += states + more.sample(ALIASES, more.choice((0, 1, 2)))
     named = {f"v{n}": variable for n, variable in enumerate(chosen)}
 
     def filled(text, name):
@@ -123,27 +191,45 @@ def script_of(seed):
 
     reads = "".join(f"{name!r}: float({filled(v.read, name)}), " for name, v in named.items())
     top = [HEAD, *(filled(variable.start, name) for name, variable in named.items())]
+    writes = "".join(f"    {filled(v.write, name)}\n" for name, v in named.items())
+    counters = "".join(f"    global {n}\n" for n, v in named.items() if v.write.startswith("V +="))
     top += [
-        f"def numbers(size, rng):\n    return {{{reads}'drawn': size + rng.random()}}",
+        f"def numbers(size, rng):\n{counters}{writes}    return {{{reads}'drawn': size + rng.random()}}",
         rng.choice(MODELS),
     ]
-    top += changes(0.15)
-    share = 0.3 if UNSTORABLE in chosen else 0.75
+    changes_at_top = changes(0.15)
+    top += changes_at_top
+    share = 0.3 if UNSTORABLE in chosen else more.choice((0, 0.75, 0.75))
     calls = [
         line for _ in range(rng.choice((1, 1, 2))) for line in (*changes(share), "sweep(model)")
     ]
-    body, place = "\n".join(calls), rng.choice(("guard", "guard", "main", "top"))
+    pilots = [PILOT] if more.random() < (0.8 if states else 0.2) else []
+    body, place = "\n".join([*pilots, *calls]), rng.choice(("guard", "guard", "main", "top"))
     if place == "main":
         top.append(f"def main():\n    global {', '.join(named)}\n{indent(body, '    ')}")
         body = "main()"
     ending = body if place == "top" else f'if __name__ == "__main__":\n{indent(body, "    ")}'
     is_left_alone = place == "guard" and {*calls} == {"sweep(model)"} and "argv" not in "".join(top)
-    return "\n".join([*top, ending]) + "\n", UNSTORABLE in chosen and not is_left_alone
+    text = "\n".join([*top, ending]) + "\n"
+    # A change of `os.environ` at the top has the script carried too.
+    is_imported = is_left_alone and not changes_at_top
+    return text, UNSTORABLE in chosen and not is_left_alone, bool(pilots) and not is_imported
+
+
+def numbers_by_hand(text, project):
+    """Return the numbers of each sweep of a script, in a plain interpreter."""
+    script = project / "by_hand.py"
+    script.write_text(text)
+    command = [sys.executable, "-B", "-c", BY_HAND, str(script), "7"]
+    done = subprocess.run(command, cwd=project, capture_output=True, text=True, timeout=120)
+    script.unlink()
+    assert not done.returncode, f"the generated script is wrong:\n{done.stderr}\n{text}"
+    return json.loads(done.stdout)
 
 
 def differences(seed, project):
     """Return how the runs of a seed's script differ from its own loop."""
-    text, may_be_refused = script_of(seed)
+    text, may_be_refused, may_warn = script_of(seed)
     files = {
         "study.py": text,
         "oracle_helper.py": HELPER,
@@ -155,9 +241,7 @@ def differences(seed, project):
     for name, content in files.items():
         (project / name).write_text(content)
         os.utime(project / name, (1e9, 1e9))  # as if it was written before this process began
-    command = [sys.executable, "-B", "-c", BY_HAND, str(project / "study.py"), "7"]
-    by_hand = subprocess.run(command, cwd=project, capture_output=True, text=True, timeout=120)
-    assert not by_hand.returncode, f"the generated script is wrong:\n{by_hand.stderr}\n{text}"
+    by_hand = numbers_by_hand(text.replace(PILOT, "pass"), project)
     found, warnings = [], io.StringIO()
 
     def sweep(model):
@@ -182,14 +266,20 @@ def differences(seed, project):
                 return [Difference("script refused", f"{error}\n{text}")]
         finally:
             sys.modules.pop("oracle_helper", None)
-    if may_be_refused and "The runs import" in warnings.getvalue():
+    said = " ".join(warnings.getvalue().split())
+    if may_be_refused and "The runs import" in said:
         return []  # it has said that the runs may miss a change
+    named = set(re.findall(r"v\d+", " ".join(re.findall(LEFT_STATE, said))))
+    if named and not may_warn:
+        return [Difference("needless warning", f"{said}\n{text}")]
+    # What a warning names is as the pilot call has left it.
+    after_pilot = numbers_by_hand(text, project) if PILOT in text else by_hand
     return [
         Difference(
             "other values than the script's", f"{name} is {run.get(name)}, by hand {number}\n{text}"
         )
-        for expected, runs in zip(json.loads(by_hand.stdout), found, strict=not may_be_refused)
-        for numbers, run in zip(expected, runs, strict=True)
+        for sweeps in zip(by_hand, after_pilot, found, strict=not may_be_refused)
+        for numbers, piloted, run in zip(*sweeps, strict=True)
         for name, number in numbers.items()
-        if run.get(name) != number
+        if run.get(name) != (piloted[name] if name in named else number)
     ]

@@ -15,7 +15,10 @@ import pytest
 
 import quorumlab
 from quorumlab import UserError
+from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL
+from quorumlab.flows.python.notebook.imported_script import ImportedScript
 from quorumlab.flows.python.notebook.model_file import model_file
+from quorumlab.flows.python.notebook.module_parts import ModuleParts
 from tests.support.commands.projects import write
 
 QUICK = (
@@ -105,16 +108,10 @@ CARRIED = {
     ),
 }
 IMPORTED = {
-    "a database": "import sqlite3\nDB = sqlite3.connect(':memory:')\ndef f(): return DB.execute('select 4').fetchone()[0]",
-    "much data": "import numpy as np\nA = np.random.default_rng(1).random(1_500_000)\ndef f(): return A[7]",
     "a method that sets up an object": "from rates import config\nconfig.load(n=4)\ndef f(): return config.n",
     "functions by their names": "import sys\ndef g(): return 5\ndef f(): return getattr(sys.modules[__name__], 'g', int)()",
-    "eval": "def g(): return 5\ndef f(): return eval('g')()",
-    "a logger": "import logging\nlog = logging.getLogger('shop')\nlog.setLevel(5)\ndef f(): return log.level",
     "the script's own name": "from pathlib import Path\ndef f(): return len(Path(__file__).stem)",
-    "the time of the start": "import time\nSTART = time.time()\ndef f(): return int(time.time() >= START)",
     "globals()": "N = 3\ndef f(): return globals()['N']",
-    "a setter of another module": "import rates\nrates.set_rate(6)\ndef f(): return rates.RATE",
     "a decorator that registers": "import rates\n@rates.rule\ndef g(): return 8\ndef f(): return rates.RULES[0]()",
 }
 LOCKED = (
@@ -126,10 +123,10 @@ LOCKED = (
 def script(tmp_path, monkeypatch):
     """Return a function that executes a script, whose `sweep(f)` checks the runs against `f()`."""
 
-    def sweep(model, *overrides, **keywords):
+    def sweep(model, *overrides, expected=None, **keywords):
         done = quorumlab.run(*QUICK, *overrides, model=model, **{"replicates": 1} | keywords)
         experiments.append(done)
-        assert {*done.runs["result"]} == {model()}
+        assert {*done.runs["result"]} == {expected or model()}
 
     def execute(top, guarded, file="study.py"):
         text = f"{top}\n{GUARD}\n{indent(guarded, '    ')}\n"
@@ -149,7 +146,7 @@ def script(tmp_path, monkeypatch):
     write(
         {
             "rates.py": RATES,
-            "town.py": "from rates import RATE\ndef size(): return RATE",
+            "town.py": "import rates\nfrom rates import RATE\ndef size(): return RATE\ndef a(): return rates.TABLE['a']",
             "plugin.py": "import rates\nrates.rule(len)",
             "lib/far.py": "N = 11",
         }
@@ -163,6 +160,14 @@ def file_of(results):
     return Path(results.config.program.rpartition(":")[0]).name
 
 
+def is_imported(results):
+    return file_of(results) == "study.py" or ABOUT_TOP_LEVEL in Path("f_from_cells.py").read_text()
+
+
+def said(capsys):
+    return " ".join(capsys.readouterr().out.split())
+
+
 @pytest.mark.parametrize("name", CARRIED)
 def test_runs_get_what_the_script_has(script, name, capsys):
     assert file_of(script(*CARRIED[name])) == "f_from_cells.py"
@@ -170,8 +175,8 @@ def test_runs_get_what_the_script_has(script, name, capsys):
 
 
 @pytest.mark.parametrize("name", IMPORTED)
-def test_script_that_cannot_be_carried_is_imported_as_before(script, name, capsys):
-    assert file_of(script(IMPORTED[name], "sweep(f)")) == "study.py"
+def test_script_whose_guard_changes_nothing_is_imported(script, name, capsys):
+    assert is_imported(script(IMPORTED[name], "sweep(f)"))
     assert "The runs import" not in capsys.readouterr().out
 
 
@@ -205,8 +210,7 @@ def test_import_warns_of_what_may_have_been_changed(script, capsys):
 )
 def test_change_that_is_not_carried_is_named(script, top, line, capsys):
     script(f"{top}\ndef main():\n {line}\n sweep(f)", "main()")
-    said = " ".join(capsys.readouterr().out.split())
-    assert f"`{line.removeprefix('if f(): ')}` does not reach the runs" in said
+    assert f"`{line.removeprefix('if f(): ')}` does not reach the runs" in said(capsys)
 
 
 def test_other_lines_are_not_repeated_and_do_not_count(script, capsys):
@@ -268,6 +272,56 @@ def test_unnamed_earlier_runs_are_pointed_out_once(script, capsys):
     old = f"import quorumlab; quorumlab.run(*{QUICK}, model='study.py:f', replicates=1)"
     script("A = [1]\ndef f(): return A[0]", f"{old}\nA[0] = 2\nsweep(f); sweep(f)")
     assert " ".join(capsys.readouterr().out.split()).count("are not reused") == 1
+
+
+def test_edit_under_the_guard_extends_the_experiment(script, capsys):
+    top = (
+        "RUNS = %d\nA = [1]\ndef f(): return A[0]\ndef main(): sweep(f, name='e', replicates=RUNS)"
+    )
+    script(top % 1, "main()")
+    assert is_imported(script(top % 2, "print('again'); main()"))
+    assert "2 of 2 runs finished (1 reused)" in said(capsys)
+
+
+def as_in_0_6_0(patch):
+    """That release carried each script that it could, and knew no parts of other modules."""
+    patch.setattr(ImportedScript, "changes", ["anything"])
+    patch.setattr(ModuleParts, "place_of", lambda *_: None)
+
+
+PART = (
+    "import rates, town\npart = rates.TABLE\nN = 1\ndef f():\n part['a'] = 7\n return town.a() * N"
+)
+
+
+@pytest.mark.parametrize(
+    ("top", "guarded", "name", "stored", "right"),
+    [
+        ("L = []\ndef f():\n L.append(1)\n return len(L)", "f()", "e", 2, 1),
+        (PART, "pass", None, 1, 7),
+        (PART, "N = 2", "e", 2, 14),
+    ],
+)
+def test_wrong_runs_of_0_6_0_are_kept_but_not_reused(
+    script, top, guarded, name, stored, right, monkeypatch, capsys
+):
+    guarded += f"\nsweep(f, name={name!r}, expected=%d)"
+    with monkeypatch.context() as patch:
+        as_in_0_6_0(patch)
+        script(top, guarded % stored)
+    script(top, guarded % right)
+    assert ("are not reused" in said(capsys)) == (name is None)
+    results = map(quorumlab.load, quorumlab.experiments()["name"])
+    assert sorted(each.runs["result"].item() for each in results) == sorted([stored, right])
+
+
+def test_right_experiment_of_0_6_0_is_extended(script, monkeypatch, capsys):
+    top = "A = [1]\ndef f(): return A[0]"
+    with monkeypatch.context() as patch:
+        as_in_0_6_0(patch)
+        script(top, "f(); sweep(f, name='e')")
+    script(top, "f(); sweep(f, name='e', replicates=2)")
+    assert "2 of 2 runs finished (1 reused)" in said(capsys)
 
 
 def test_two_programs_take_turns_at_one_file(tmp_path, monkeypatch):

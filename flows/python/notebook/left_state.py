@@ -1,0 +1,477 @@
+"""Name the variables in which a call of the model, before the experiment, may have left state.
+
+    waits = []
+    def simulate(load):
+        waits.append(...)
+        return mean(waits)
+    simulate(0.95)                  # to see that it works
+    quorumlab.run(model=simulate)
+
+If the present value of `waits` is carried, each run begins with the waits of that first call. The value
+does not show who has filled it, so the source is read, in two passes of one `Reader`:
+
+1. The model's code, with the user's functions and classes that it reaches. A variable is *state* if the
+   model changes it, and also reads it without having reset it. So a log that is only written is no state,
+   nor is a list that the model clears first, nor a setting that it overwrites with its parameter.
+2. The script or the cells, up to the call of quorumlab. This tells whether they have called the model, and
+   what they have reset since.
+
+Names are resolved to the objects in memory, so a change is also found through an alias, an argument or
+`self`. What the model makes for itself is not in memory, and is ignored. The reading can be wrong in
+both directions, so its findings only lead to a warning.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import sys
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from types import FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+from quorumlab.flows.python.imported.bytecode import codes_in, functions_in
+from quorumlab.flows.python.imported.sources import DEFINITIONS, FUNCTIONS
+from quorumlab.flows.python.notebook.cell_source import parsed, tree_of
+from quorumlab.flows.python.notebook.cells import Cells, is_source_of
+from quorumlab.flows.python.notebook.lookups import (
+    UNKNOWN,
+    attribute_of,
+    is_of_own_module,
+    item_of,
+    iterated_by,
+    module_of,
+    word_of,
+)
+from quorumlab.flows.python.notebook.module_parts import ATOMS, CONTAINERS
+from quorumlab.flows.python.notebook.outline import enclosed_by
+
+Slot = tuple[int, object]
+"""The id of an object, and the name or key of something in it."""
+ANY = object()
+"""In a slot, stands for all names and keys."""
+ADDING = re.compile(
+    r"(append|extend|insert|add|remove|discard|update|subtract|sort|reverse|rotate|put|set)"
+    r"(left|_nowait|_nodes?|_edges?|_nodes_from|_edges_from)?"
+)
+"""The methods of libraries that change their object, and tell nothing about it."""
+TAKING = re.compile(r"pop(left|item)?|setdefault|get_nowait")
+"""The methods that change their object, and return a part of it."""
+RESETTING = ("clear", "fill")
+CHANGING_FUNCTIONS = ("next", "heappush", "heappop", "shuffle", "insort", "setattr")
+"""These change their first argument."""
+NOT_CALLING = ("builtins", "functools", "inspect", "IPython", "quorumlab")
+"""The functions of these packages are given a model without calling it in this process."""
+TIMING_MAGICS = ("time", "timeit", "prun")
+
+
+class Known(NamedTuple):
+    """An object in memory that an expression stands for."""
+
+    value: Any
+    label: str
+    """The expression in the user's words, without local names."""
+    way: tuple[Slot, ...] = ()
+    """The slots that lead to the object."""
+    is_instance: bool = False
+    """Whether the expression is a new instance of the class `value`, as `self` is."""
+
+
+Arguments = dict[int | str, Known | None]
+"""What a call passes, by position or by name."""
+
+
+class Change(NamedTuple):
+    """A slot that the model changes."""
+
+    label: str
+    holder: object
+    way: tuple[Slot, ...]
+    """The slots that lead to the changed one, which is the last."""
+
+
+@dataclass(frozen=True)
+class Scope:
+    """Where some statements are executed."""
+
+    variables: dict[str, Any]
+    local: dict[str, Known | None] | None = None
+    """The local names, with what is known of them. None at the top level."""
+    is_certain: bool = True
+    """False in a branch, where a reset may not happen."""
+    last_line: int = sys.maxsize
+    """The line that is being executed now, if these statements are on the call stack."""
+
+    def is_running(self, node: ast.stmt | ast.expr) -> bool:
+        """Return whether a node contains the line that is being executed."""
+        return node.lineno <= self.last_line <= (node.end_lineno or 0)
+
+
+@dataclass
+class Reader:
+    """Follows statements in their order, and notes what they do to the objects in memory."""
+
+    cells: Cells
+    model: object = UNKNOWN
+    """If this is given, its calls are noted instead of being followed."""
+    is_model_called: bool = False
+    changes: dict[Slot, Change] = field(default_factory=dict)
+    reads: set[Slot] = field(default_factory=set)
+    """The slots that were read before any reset."""
+    resets: set[Slot] = field(default_factory=set)
+    renewed: set[Slot] = field(default_factory=set)
+    """The slots that were reset before anything read them."""
+    attributes: set[str] = field(default_factory=set)
+    """The attributes that were read from unknown objects. They may be those of a class."""
+    _of_instances: set[Slot] = field(default_factory=set)
+    _followed: set[tuple[object, ...]] = field(default_factory=set)
+
+    def block(self, statements: Iterable[ast.AST], scope: Scope) -> None:
+        """Follow some statements, as far as they have been executed."""
+        for node in statements:
+            if getattr(node, "lineno", 0) <= scope.last_line:
+                self._statement(node, scope)
+
+    def follow(self, known: Known, given: Arguments, scope: Scope, line: int = 0) -> None:
+        """Follow a function of the user's, or all methods of a class. `given` are its arguments."""
+        if not isinstance(known.value, type):
+            for function in functions_in(known.value):
+                self._function(function, given, scope, line)
+            return
+        instance = known._replace(is_instance=True)
+        members = [m for base in known.value.__mro__ if self._is_users(base) for m in vars(base)]
+        for name in sorted(dict.fromkeys(members), key=lambda each: each != "__init__"):
+            method = Known(attribute_of(known.value, name), name)
+            if not isinstance(method.value, type):
+                arguments = given if name == "__init__" else {}
+                self.follow(method, _bound(instance, method.value, arguments), scope)
+
+    def has_read(self, change: Change) -> bool:
+        """Return whether a changed slot was read so far, by itself or with an object around it."""
+        holder, key = change.way[-1]
+        if key is ANY and any(each == holder for each, _ in self.reads):
+            return True
+        if isinstance(change.holder, type) and key in self.attributes:
+            return True
+        around = ((each, ANY) for each, _ in change.way)
+        return not self.reads.isdisjoint({change.way[-1], *around})
+
+    def _function(self, function: FunctionType, given: Arguments, scope: Scope, line: int) -> None:
+        code = function.__code__
+        frames = self.cells.frames if line == scope.last_line else []
+        frame = next((each for each in frames if each.f_code is code), None)
+        key = function, frame is None, *(id(each and each.value) for each in given.values())
+        if not self._is_users(function) or key in self._followed:
+            return
+        self._followed.add(key)
+        nodes = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
+        if not nodes:
+            return
+        node = nodes[-1]
+        assert isinstance(node, (*FUNCTIONS, ast.Lambda))
+        local = _local_names(function, given)
+        inner = Scope(function.__globals__, local, scope.is_certain)
+        if frame is not None:
+            local |= {name: Known(value, name) for name, value in frame.f_locals.items()}
+            inner = replace(inner, last_line=frame.f_lineno)
+        self.block([node.body] if isinstance(node, ast.Lambda) else node.body, inner)
+
+    def _statement(self, node: ast.AST, scope: Scope) -> None:
+        match node:
+            case ast.Assign(targets, value):
+                self._assign(targets, value, scope)
+            case ast.AnnAssign(target, _, value) if value is not None:
+                self._assign([target], value, scope)
+            case ast.AugAssign(target, _, value):
+                self._use(value, scope)
+                self._change(self._known(target, scope, is_read=False))
+                self._store(target, replace(scope, is_certain=False))
+            case ast.Delete(targets):
+                for target in targets:
+                    self._store(target, scope)
+            case ast.For(target, items):
+                self._loop_variable(target, items, scope)
+                self._loop(node, scope)
+            case ast.While(test):
+                self._use(test, scope)
+                self._loop(node, scope)
+            case ast.If(test, body, orelse):
+                self._use(test, scope)
+                branch = scope if scope.is_running(node) else replace(scope, is_certain=False)
+                self.block([*body, *orelse], branch)
+            case ast.expr():
+                self._use(node, scope)
+            case _ if isinstance(node, DEFINITIONS) and scope.local is None:
+                self._store(ast.Name(node.name), scope)
+            case _:
+                self.block(ast.iter_child_nodes(node), scope)
+
+    def _loop(self, node: ast.For | ast.While, scope: Scope) -> None:
+        if scope.is_running(node):  # an earlier round has executed the lines below the present one
+            self.block(node.body, replace(scope, last_line=sys.maxsize))
+        self.block([*node.body, *node.orelse], scope)
+
+    def _loop_variable(self, target: ast.expr, items: ast.expr, scope: Scope) -> None:
+        """Read what a loop goes through. Its variable stands for the first of the items."""
+        self._use(items, scope)
+        source = iterated_by(items)
+        known = self._known(source, scope) if isinstance(source, ast.Name | ast.Attribute) else None
+        if known and isinstance(target, ast.Name) and scope.local and target.id in scope.local:
+            scope.local[target.id] = _first_item(known)
+
+    def _assign(self, targets: list[ast.expr], value: ast.expr, scope: Scope) -> None:
+        is_alias = scope.local is not None and all(word_of(t) in scope.local for t in targets)
+        known = self._known(value, scope) if is_alias else self._use(value, scope)
+        for target in targets:
+            self._store(target, scope, known)
+
+    def _store(self, target: ast.expr, scope: Scope, value: Known | None = None) -> None:
+        match target:
+            case ast.Name(name) if scope.local is not None and name in scope.local:
+                scope.local[name] = value
+            case ast.Name(name):
+                self._set(Known(scope.variables, name), name, name, scope)
+            case ast.Attribute(owner, name) if holder := self._known(owner, scope):
+                if holder.is_instance:
+                    self._of_instances.add((id(holder.value), name))
+                else:
+                    self._set(holder, name, f"{holder.label}.{name}", scope)
+            case ast.Subscript(owner, key) if holder := self._known(owner, scope):
+                self._use(key, scope)
+                if isinstance(key, ast.Constant):
+                    self._set(holder, key.value, holder.label, scope)
+                elif ast.unparse(key) in (":", "..."):
+                    self._set(holder, ANY, holder.label, scope)
+                else:
+                    self._change(holder)
+            case ast.Tuple(parts) | ast.List(parts):
+                for part in parts:
+                    self._store(part, scope)
+
+    def _set(self, holder: Known, key: object, label: str, scope: Scope) -> None:
+        slot = _slot(holder.value, key)
+        self.changes.setdefault(slot, Change(label, holder.value, (*holder.way, slot)))
+        if scope.is_certain:
+            self.resets.add(slot)
+            if not self.has_read(self.changes[slot]):
+                self.renewed.add(slot)
+
+    def _change(self, known: Known | None) -> None:
+        if known and not known.is_instance and type(known.value) not in ATOMS:
+            slot = _slot(known.value, ANY)
+            self.changes.setdefault(slot, Change(known.label, known.value, (*known.way, slot)))
+
+    def _use(self, node: ast.AST, scope: Scope) -> Known | None:
+        """Read the whole value of an expression."""
+        known = self._known(node, scope)
+        if known and not known.is_instance:
+            if _slot(known.value, ANY) not in self.resets:
+                self.reads.add(_slot(known.value, ANY))
+            if self.model is UNKNOWN and callable(known.value):  # it may be called elsewhere
+                self.follow(known, {}, replace(scope, is_certain=False))
+        return known
+
+    def _known(self, node: ast.AST, scope: Scope, *, is_read: bool = True) -> Known | None:
+        """Return what an expression stands for, and read the slots on the way to it."""
+        match node:
+            case ast.Name(name) if scope.local is not None and name in scope.local:
+                return scope.local[name]
+            case ast.Name(name) if name in scope.variables:
+                holder = Known(scope.variables, "")
+                return self._step(holder, name, scope.variables[name], name, is_read=is_read)
+            case ast.Attribute(owner, "__class__") | ast.Call(ast.Name("type"), [owner]):
+                known = self._known(owner, scope)
+                return known._replace(is_instance=False) if known and known.is_instance else None
+            case ast.Attribute(owner, name):
+                known = self._known(owner, scope, is_read=is_read)
+                if known is None and is_read:
+                    self.attributes.add(name)
+                return known and self._attribute(known, name, is_read=is_read)
+            case ast.Subscript(owner, key):
+                self._use(key, scope)
+                known = self._known(owner, scope, is_read=is_read)
+                return known and self._item(known, key, is_read=is_read)
+            case ast.Call():
+                self._call(node, scope)
+            case _:
+                for child in ast.iter_child_nodes(node):
+                    self._use(child, scope)
+        return None
+
+    def _attribute(self, known: Known, name: str, *, is_read: bool) -> Known | None:
+        if known.is_instance and (id(known.value), name) in self._of_instances:
+            return None
+        value = attribute_of(known.value, name)
+        label = f"{known.label}.{name}"
+        is_data = not hasattr(type(value), "__get__") and value is not UNKNOWN
+        if is_data or isinstance(known.value, ModuleType):
+            return self._step(known, name, value, label, is_read=is_read)
+        if isinstance(value, property) and self._is_users(value.fget):
+            self.follow(Known(value.fget, label), {0: known}, Scope({}, is_certain=False))
+            return None
+        return known  # such as `table.loc`, which leads to the object's content
+
+    def _item(self, known: Known, key: ast.expr, *, is_read: bool) -> Known | None:
+        if isinstance(key, ast.Constant):
+            value = item_of(known.value, key.value)
+            if value is not UNKNOWN:
+                return self._step(known, key.value, value, known.label, is_read=is_read)
+        if _slot(known.value, ANY) in self.resets:
+            return None
+        if is_read:
+            self.reads.add(_slot(known.value, ANY))
+        return known  # a change of any item is a change of the whole
+
+    def _step(
+        self, holder: Known, key: object, value: object, label: str, *, is_read: bool
+    ) -> Known | None:
+        slot = _slot(holder.value, key)
+        is_reset = not self.resets.isdisjoint({slot, _slot(holder.value, ANY)})
+        if value is UNKNOWN or (is_reset and self.model is UNKNOWN):
+            return None
+        if is_read:
+            self.reads.add(slot)
+        return Known(value, label, (*holder.way, slot))
+
+    def _call(self, node: ast.Call, scope: Scope) -> None:
+        name = word_of(node.func)
+        arguments: Arguments = {n: self._known(each, scope) for n, each in enumerate(node.args)}
+        arguments |= {each.arg or "**": self._known(each.value, scope) for each in node.keywords}
+        owner, callee = self._callee(node.func, scope)
+        line = scope.last_line if scope.is_running(node) else 0
+        if callee and callee.value is self.model:
+            self._note_call()
+        elif callee and any(map(self._is_users, [callee.value, *functions_in(callee.value)])):
+            self.follow(callee, _bound(owner, callee.value, arguments), scope, line)
+        else:
+            self._library_call(node, owner, callee, arguments, scope)
+            if name in CHANGING_FUNCTIONS:
+                self._change(arguments.get(0))
+
+    def _callee(self, node: ast.expr, scope: Scope) -> tuple[Known | None, Known | None]:
+        """Return the object whose method is called, if any, and the function."""
+        if not isinstance(node, ast.Attribute):
+            return None, self._known(node, scope)
+        is_adding = ADDING.fullmatch(node.attr) or node.attr in RESETTING
+        owner = self._known(node.value, scope, is_read=not is_adding)
+        if owner is None:
+            return None, None
+        callee = Known(attribute_of(owner.value, node.attr), node.attr)
+        if isinstance(owner.value, ModuleType):
+            return None, callee
+        return owner, callee
+
+    def _library_call(
+        self,
+        node: ast.Call,
+        owner: Known | None,
+        callee: Known | None,
+        arguments: Arguments,
+        scope: Scope,
+    ) -> None:
+        name = word_of(node.func)
+        package = module_of(callee and callee.value).partition(".")[0]
+        for known in filter(None, arguments.values()):
+            if known.value is self.model and (package not in NOT_CALLING or name == "map"):
+                self._note_call()  # as by `mesa.batch_run(Town)`
+            if not known.is_instance and _slot(known.value, ANY) not in self.resets:
+                self.reads.add(_slot(known.value, ANY))
+            if self.model is UNKNOWN and callable(known.value):
+                self.follow(known, {}, replace(scope, is_certain=False))
+        match node:
+            case ast.Call(_, [ast.Constant(magic), *_, ast.Constant(str(text))]):
+                if name.endswith("_magic") and magic in TIMING_MAGICS:
+                    self.block(parsed(text).body, replace(scope, last_line=sys.maxsize))
+        if owner is None or owner.is_instance:
+            return
+        if name in RESETTING:
+            self._set(owner, ANY, owner.label, scope)
+        elif ADDING.fullmatch(name) or TAKING.fullmatch(name):
+            self._change(owner)
+        if not ADDING.fullmatch(name) and _slot(owner.value, ANY) not in self.resets:
+            self.reads.add(_slot(owner.value, ANY))
+
+    def _note_call(self) -> None:
+        self.is_model_called = True
+        self.resets.clear()
+        self._followed.clear()  # a function that resets may be called again
+
+    def _is_users(self, value: object) -> bool:
+        is_code = isinstance(value, type | FunctionType)
+        return is_code and (self.cells.has_defined(value) or is_of_own_module(value))
+
+
+class LeftState(NamedTuple):
+    """What the calls of a model so far may have changed."""
+
+    changes: list[Change]
+    """All that they may have changed."""
+    state: list[Change]
+    """The changes that a further call would notice."""
+
+
+def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]) -> LeftState:
+    """Return what the calls of a model in some blocks of statements may have left behind."""
+    script = Reader(cells, model)
+    for block in blocks[:-1]:
+        script.block(block, Scope(cells.variables))
+    lines = (frame.f_lineno for frame in cells.frames if frame.f_globals is cells.variables)
+    for block in blocks[-1:]:
+        script.block(block, Scope(cells.variables, last_line=next(lines, sys.maxsize)))
+    if not script.is_model_called:
+        return LeftState([], [])
+    reader = Reader(cells)
+    reader.follow(Known(model, getattr(model, "__name__", "")), {}, Scope(cells.variables))
+    changes = list(reader.changes.values())
+    # A model may also tidy up at its end.
+    emptied = {c.way[-1] for c in changes if isinstance(c.holder, CONTAINERS) and not c.holder}
+    clean = reader.renewed | script.resets | (reader.resets & emptied)
+    return LeftState(
+        changes, [c for c in changes if reader.has_read(c) and not _is_reset(c, clean)]
+    )
+
+
+def _is_reset(change: Change, resets: set[Slot]) -> bool:
+    return any(slot in resets or (slot[0], ANY) in resets for slot in change.way)
+
+
+def _slot(holder: object, key: object) -> Slot:
+    """A module's attributes are the same slots as its global variables."""
+    return id(vars(holder) if isinstance(holder, ModuleType) else holder), key
+
+
+def _first_item(known: Known) -> Known | None:
+    items = known.value.values() if isinstance(known.value, dict) else known.value
+    first = next(iter(items), None) if isinstance(known.value, dict | list | tuple) else None
+    return Known(first, known.label, (*known.way, _slot(known.value, ANY))) if first else None
+
+
+def _bound(owner: Known | None, method: object, arguments: Arguments) -> Arguments:
+    """Return the arguments of a call, with the object of a method as the first."""
+    if owner is None or isinstance(method, staticmethod | type):
+        return arguments
+    if isinstance(method, classmethod):
+        kind = owner.value if isinstance(owner.value, type) else type(owner.value)
+        owner = owner._replace(value=kind, is_instance=False)
+    elif isinstance(owner.value, type) and not owner.is_instance:  # as in `Base.__init__(self)`
+        return arguments
+    shifted = {key + 1 if isinstance(key, int) else key: v for key, v in arguments.items()}
+    return {0: owner, **shifted}
+
+
+def _local_names(function: FunctionType, given: Arguments) -> dict[str, Known | None]:
+    """Return the local names of a function, with its arguments, defaults and enclosed variables."""
+    code = function.__code__
+    own = (name for c in (code, *codes_in(code)) for name in (*c.co_varnames, *c.co_cellvars))
+    local: dict[str, Known | None] = dict.fromkeys(own)
+    positional = code.co_varnames[: code.co_argcount]
+    defaults = dict(zip(reversed(positional), reversed(function.__defaults__ or ()), strict=False))
+    for name, value in (defaults | (function.__kwdefaults__ or {}) | enclosed_by(function)).items():
+        local[name] = Known(value, name)
+    names = dict(enumerate(positional))
+    for key, known in given.items():
+        name = names.get(key, "") if isinstance(key, int) else key
+        if name in local:
+            local[name] = known
+    return local

@@ -1,0 +1,249 @@
+"""Find the objects of a carried model that belong to another module, so that they stay the same objects.
+
+    ward = config.SETTINGS["ward"]
+    def simulate(beds):
+        ward["beds"] = beds
+        return engine.go()          # reads config.SETTINGS
+
+If the model's file had `ward = {"beds": 10}`, the runs would write their parameter into a copy that
+`engine` never reads. So the file looks the *part* up at its *place* in the module, and then gives it the
+present content, because the script or a cell may have changed that:
+
+    ward = _existing({}, lambda: _config.SETTINGS["ward"])
+    ward.clear()
+    ward.update({"beds": 10})
+
+Parts are recognised by their identity, so it does not matter how the model got one: by a look-up, from a
+function, or inside another object. Only modules that the runs import anyway are searched. Of a library,
+only the variables that the script names are searched, since the others include caches.
+
+What lies inside a part is written as a plain copy, unless something outside that part holds it too.
+Otherwise each row of a large table would need its own statements.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections import deque
+from collections.abc import Collection, Iterable, Iterator
+from enum import Enum
+from functools import cached_property
+from types import FunctionType, MemberDescriptorType, ModuleType
+from typing import Any
+
+import numpy as np
+
+from quorumlab.flows.python.imported.differences import variables_of
+from quorumlab.flows.python.imported.sources import Source, is_own
+from quorumlab.flows.python.notebook.cells import Cells
+from quorumlab.flows.python.notebook.lookups import is_of_own_module, module_of, value_at, words_in
+
+Place = tuple[str, ...]
+"""A module's name, and the steps from there: `("config", ".SETTINGS", "['ward']")`."""
+CONTAINERS = (dict, list, set, deque)
+ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
+DISPLAYS = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast.SetComp)
+MAX_PLACES = 4
+BY_POSITION = ".values()]["
+ABOUT_EXISTING = "# The object that another module holds, if its import has made one."
+EXISTING = f"""\
+def {{name}}(new, *places):
+    {ABOUT_EXISTING}
+    for place in places:
+        try:
+            found = place()
+        except (AttributeError, LookupError, TypeError):
+            continue
+        is_array = hasattr(type(new), "strides")
+        if type(found) is type(new) and not (
+            is_array and (found.shape, found.dtype) != (new.shape, new.dtype)
+        ):
+            return found
+    return new"""
+"""A function for the model's file. A place may be missing in a run, if a cell or a call has made it."""
+
+
+class ModuleParts:
+    """The places of the changeable objects in some modules."""
+
+    def __init__(self, cells: Cells, modules: Collection[str]) -> None:
+        """`modules` are the names of those that the runs import."""
+        self._cells = cells
+        self._places: dict[int, Place] = {}
+        self._ways: dict[int, list[Place]] = {}
+        """For each object, its place in each of its holders."""
+        self._kept: list[object] = []
+        """The objects that have a place, so that their ids stay taken."""
+        self._assigned = {
+            (id(value_at(target.value, cells.variables)), id(value_at(target, cells.variables)))
+            for target, _ in self._assignments
+            if isinstance(target, ast.Attribute | ast.Subscript)
+        }
+        """The ids of holders, with what the cells have put into them. An import has something else there."""
+        roots = list(self._roots(modules))
+        # A call of the model may have stored a part in a second place, which a new import lacks.
+        # So the variables that functions assign go last, and those that the script names go first.
+        own = (sys.modules[name] for name in {place[0] for place, _ in roots})
+        reassigned = variables_of([Source(module) for module in own if is_own(module)])
+        ranked: dict[tuple[bool, bool], list[tuple[Place, object]]] = {}
+        for place, value in roots:
+            name = place[1].removeprefix(".")
+            ranked.setdefault((name in reassigned, name not in self._named), []).append(
+                (place, value)
+            )
+        for rank in sorted(ranked):
+            self._search(ranked[rank])
+
+    def place_of(self, value: object, inside: Place = ()) -> Place | None:
+        """Return the place of a part, unless only the part at the place `inside` holds it."""
+        place = self._places.get(id(value))
+        if place is None or not _can_be_filled(value):
+            return None
+        is_private = all(way[:-1][: len(inside)] == inside for way in self._ways[id(value)])
+        return None if inside and is_private else place
+
+    def places_of(self, value: object) -> list[Place]:
+        """Return the place of a part, and some others to try if an import has not made that one."""
+        return self._ways[id(value)][:MAX_PLACES]
+
+    def variables_with(self, values: Iterable[object]) -> set[str]:
+        """Return the names of the modules' variables and attributes that lead to some objects."""
+        places = (self._places.get(id(value), ()) for value in values)
+        return {step[1:] for place in places for step in place if step.startswith(".")}
+
+    def _roots(self, modules: Collection[str]) -> Iterator[tuple[Place, object]]:
+        packages = {name.partition(".")[0] for name in modules}
+        libraries = {
+            name
+            for name in self._imported_by_cells
+            if name.partition(".")[0] in packages - sys.stdlib_module_names - {"quorumlab"}
+        }
+        for name in sorted({*modules, *libraries} & sys.modules.keys()):
+            module = sys.modules[name]
+            is_users = is_own(module)
+            if not is_users and name not in libraries:
+                continue
+            for key, value in list(vars(module).items()):
+                is_searched = not key.startswith("__") and (is_users or key in self._named)
+                if is_searched and (id(module), id(value)) not in self._assigned:
+                    yield (name, f".{key}"), value
+
+    def _search(self, roots: Iterable[tuple[Place, object]]) -> None:
+        """Give each object the shortest way to it as its place."""
+        pending = deque(roots)
+        while pending:
+            place, value = pending.popleft()
+            if type(value) in ATOMS or self._is_made_by_cells(value):
+                continue
+            self._ways.setdefault(id(value), []).append(place)
+            if id(value) not in self._places:
+                self._places[id(value)] = place
+                self._kept.append(value)
+                for step, part in parts_in(value):
+                    if (id(value), id(part)) not in self._assigned:
+                        pending.append(((*place, step), part))
+
+    def _is_made_by_cells(self, value: object) -> bool:
+        """Return whether an object is the script's own, even if a module has been given it."""
+        cells = self._cells
+        is_defined = cells.has_defined(value) or cells.has_defined(type(value))
+        return is_defined or value is cells.variables or id(value) in self._displayed
+
+    @cached_property
+    def _displayed(self) -> set[int]:
+        """The ids of the containers whose last assignment has spelled them out, as in `A = [1]`."""
+        last = {t.id: value for t, value in self._assignments if isinstance(t, ast.Name)}
+        names = (name for name, value in last.items() if isinstance(value, DISPLAYS))
+        return {id(self._cells.variables.get(name)) for name in names}
+
+    @cached_property
+    def _assignments(self) -> list[tuple[ast.expr, ast.expr]]:
+        """The target and the value of each assignment in the cells."""
+        found: list[tuple[ast.expr, ast.expr]] = []
+        for node in self._cells.executed:
+            if isinstance(node, ast.Assign):
+                found += [(target, node.value) for target in node.targets]
+            elif isinstance(node, ast.AnnAssign) and node.value is not None:
+                found.append((node.target, node.value))
+        return found
+
+    @cached_property
+    def _assigned_nodes(self) -> list[ast.AST]:
+        return [node for _, value in self._assignments for node in ast.walk(value)]
+
+    @cached_property
+    def _named(self) -> set[str]:
+        """The names that the cells import, or use in their assignments."""
+        return words_in(self._assigned_nodes) | {name for _, name in self._cells.imported.values()}
+
+    @cached_property
+    def _imported_by_cells(self) -> set[str]:
+        values = (value_at(node, self._cells.variables) for node in self._assigned_nodes)
+        named = {value.__name__ for value in values if isinstance(value, ModuleType)}
+        return named | {module for module, _ in self._cells.imported.values()}
+
+
+def source_of(start: str, steps: Iterable[str]) -> str:
+    """Return the expression that takes some steps from a variable.
+
+    >>> source_of("config", [".WARDS", _step_to(object(), 2)])
+    '[*config.WARDS.values()][2]'
+    """
+    for step in steps:
+        start = f"[*{start}{step}" if step.startswith(BY_POSITION) else start + step
+    return start
+
+
+def parts_in(value: Any) -> Iterator[tuple[str, object]]:
+    """Yield what an object holds, apart from numbers and strings, each with the source of the step to it.
+
+    >>> list(parts_in({"a": [1], "b": 2}))
+    [("['a']", [1])]
+    """
+    if isinstance(value, ModuleType) or module_of(type(value)).startswith(("numpy", "pandas")):
+        return
+    is_users = is_of_own_module(value) or module_of(value) == "__main__"
+    if isinstance(value, type | FunctionType) and not is_users:
+        return
+    if isinstance(value, dict):
+        for index, (key, part) in enumerate(list(dict.items(value))):
+            if type(part) not in ATOMS:
+                yield _step_to(key, index), part
+    elif isinstance(value, list | tuple | deque):
+        yield from ((f"[{n}]", part) for n, part in enumerate(value) if type(part) not in ATOMS)
+    attributes = _attributes_of(value).items()
+    yield from ((f".{name}", part) for name, part in attributes if type(part) not in ATOMS)
+
+
+def _step_to(key: object, index: int) -> str:
+    """Return the step to an item of a dictionary. A key without a literal is found by its position."""
+    keys = key if type(key) is tuple else (key,)
+    if all(type(each) in (str, int, bool, type(None)) for each in keys):
+        return f"[{key!r}]"
+    return f"{BY_POSITION}{index}]"
+
+
+def _attributes_of(value: Any) -> dict[str, object]:
+    kind = type(value)
+    stored = dict(vars(value)) if kind.__dictoffset__ else {}
+    for base in kind.__mro__:
+        if "__slots__" in vars(base):
+            slots = (n for n, m in vars(base).items() if isinstance(m, MemberDescriptorType))
+            stored |= {name: getattr(value, name, None) for name in slots}
+    found = {k: v for k, v in stored.items() if str(k).isidentifier() and not k.startswith("__")}
+    if isinstance(value, FunctionType):
+        found |= {"__defaults__": value.__defaults__, "__kwdefaults__": value.__kwdefaults__}
+    return found
+
+
+def _can_be_filled(value: object) -> bool:
+    """Return whether an object can change, so that its identity matters."""
+    if isinstance(value, np.ndarray):
+        return value.flags.writeable
+    if isinstance(value, (*CONTAINERS, np.random.Generator, np.random.RandomState)):
+        return True
+    if isinstance(value, tuple | type | FunctionType | ModuleType | Enum):
+        return False
+    has_slots = is_of_own_module(value) and hasattr(value, "__slots__")
+    return has_slots or bool(type(value).__dictoffset__)

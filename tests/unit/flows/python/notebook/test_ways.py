@@ -1,0 +1,352 @@
+"""A model of a script or of cells gets to a new import with the numbers that it gives by hand.
+
+No experiment is started. `sweep` chooses the way, and imports the chosen file with new modules, as a
+run does.
+"""
+
+import linecache
+import os
+import random
+import re
+import runpy
+import sys
+from pathlib import Path
+from textwrap import indent
+from typing import NamedTuple
+
+import numpy as np
+import pytest
+
+from quorumlab.flows.python.notebook.earlier_runs import ABOUT_TOP_LEVEL
+from quorumlab.flows.python.plain_arguments import Arguments
+from tests.support.commands.projects import write
+from tests.unit.flows.python.notebook.test_model_file import notebook  # noqa: F401 - a fixture
+
+MODULES = {
+    "config": """
+        import collections, dataclasses, enum, random, types
+        import numpy as np
+        Kind = enum.Enum("Kind", "A B")
+        SMALL = {"beds": 1}
+        SETTINGS = {"ward": {"beds": 1, "staff": [1, {"night": 1}]}, "usual": SMALL}
+        WARDS, BY_KIND = [{"beds": 1}, {"beds": 1}], {Kind.A: [0], Kind.B: [1]}
+        @dataclasses.dataclass(slots=True)
+        class Desk:
+            n: int = 1
+        class Clinic:
+            rooms = {"n": 1}
+            def __init__(self):
+                self.desk, self.door = Desk(), types.SimpleNamespace(n=1)
+        CLINIC, GRID, RNG = Clinic(), np.ones((2, 2)), random.Random(1)
+        QUEUE, COUNTS, NAMES = collections.deque([1]), collections.Counter(a=1), {"a"}
+        STREAMS, LOG, N_CALLS, CURRENT = {"a": np.random.default_rng(1)}, {"seen": []}, 0, None
+        def ward(): return SETTINGS["ward"]
+        def count():
+            global N_CALLS
+            N_CALLS += 1
+            return N_CALLS
+        def see():
+            LOG["seen"].append(1)
+            return len(LOG["seen"])
+        def use(ward):
+            global CURRENT
+            CURRENT = ward
+        def noise(): return random.random()
+    """,
+    "engine": """
+        import config
+        from config import *
+        STAFF = SETTINGS["ward"]["staff"]
+        def go():
+            return repr((SETTINGS, SMALL, STAFF, WARDS, BY_KIND, Clinic.rooms, vars(CLINIC),
+                         GRID.tolist(), QUEUE, COUNTS, sorted(NAMES)))
+    """,
+    "local": "import os\nBEDS = int(os.environ.get('BEDS', 3))",
+}
+ALIASES = {
+    "dictionary": ("x = config.SETTINGS['ward']", "x['beds'] = 7"),
+    "whole variable": ("x = config.SETTINGS", "x['ward']['staff'][0] = 7"),
+    "nested": ("x = config.SETTINGS['ward']['staff'][1]", "x['night'] = 7"),
+    "part and whole": ("y = config.ward(); x = y['staff']", "y['beds'] = 7; x[0] = 8"),
+    "from an imported name": ("from config import WARDS; x = WARDS[1]", "x['beds'] = 7"),
+    "in a list of the script": ("x = [w for w in config.WARDS]", "x[1]['beds'] = 7"),
+    "in a class of the script": ("class x: ward = config.ward()", "x.ward['beds'] = 7"),
+    "default": ("def x(ward=config.ward()): ward['beds'] = 7", "x()"),
+    "bound method": ("x = config.ward()['staff'].append", "x(7)"),
+    "key without a literal": ("x = config.BY_KIND[config.Kind.B]", "x[0] = 7"),
+    "class attribute": ("x = config.Clinic.rooms", "x['n'] = 7"),
+    "object with slots": ("x = config.CLINIC.desk", "x.n = 7"),
+    "object of a library": ("x = config.CLINIC.door", "x.n = 7"),
+    "array": ("x = config.GRID", "x[0] = 7"),
+    "view": ("x = config.GRID[1]", "x[0] = 7"),
+    "containers": (
+        "x = config.QUEUE, config.COUNTS, config.NAMES",
+        "x[0].append(7); x[1]['a'] = 7; x[2].add('b')",
+    ),
+    "changed before": ("x = config.ward(); x['staff'].append(5)", "x['beds'] = 7"),
+    "changed, and read by its module only": ("x = config.ward(); x['beds'] = 5", "pass"),
+    "changed in a loop": ("x = config.WARDS\nfor w in x: w['beds'] = 5", "pass"),
+    "a part replaced": ("x = config.SETTINGS; x['usual'] = {'beds': 5}", "x['usual']['beds'] += 2"),
+    "also stored by a call": (
+        "x = config.ward(); config.CURRENT is config.use(x)",
+        "x['beds'] = 7",
+    ),
+}
+STATES = {
+    "waits": "waits = []\ndef f():\n waits.append(1)\n return len(waits)",
+    "totals": "totals = {'a': {'n': 0}}\ndef f():\n t = totals['a']\n t['n'] += 1\n return totals['a']['n']",
+    "n": "n = 0\ndef g():\n global n\n n += 1\ndef f():\n g()\n return n",
+    "counts": "import collections\ncounts = collections.Counter()\ndef f():\n counts.update('a')\n return counts['a']",
+    "A.made": "class A:\n made = 0\n def __init__(self): type(self).made += 1\ndef f(): return A().made",
+    "A.every": "class A:\n every = []\n def __init__(self): self.every.append(1)\ndef f():\n A()\n return len(A.every)",
+    "ids": "import itertools\nids = itertools.count(1)\ndef f(): return next(ids)",
+    "stats.seen": "class S:\n def add(self): self.seen += 1\nstats = S()\nstats.seen = 0\ndef f():\n stats.add()\n return stats.seen",
+    "heap": "import heapq\nheap = []\ndef push(to): heapq.heappush(to, 1)\ndef f():\n push(heap)\n return len(heap)",
+    "grid": "import numpy as np\ngrid = np.zeros(2)\ndef f():\n grid[1:] += 1\n return grid.sum()",
+    "memo": "def f(memo=[]):\n memo.append(1)\n return len(memo)",
+    "seen": "import config\nseen = config.LOG['seen']\ndef f():\n seen.append(1)\n return len(seen)",
+    "LOG": "import config\nlog = config.LOG\ndef f(): return log and config.see()",
+}
+"""Models that return 1 at their first call, by the variable that holds their state."""
+WITHOUT_STATE = {
+    "cleared first": "L = []\ndef f():\n L.clear()\n L.append(1)\n return len(L)",
+    "assigned first": "n = 0\ndef f():\n global n\n n = 0\n n += 1\n return n",
+    "reset by a helper": "class A: n = 0\ndef reset(): A.n = 0\ndef f():\n reset()\n A.n += 1\n return A.n",
+    "cleared last": "L = []\ndef f():\n L.append(1)\n n = len(L)\n L.clear()\n return n",
+    "only written": "log, n = [], 0\ndef f():\n global n\n n += 1\n log.append(1)\n return 1",
+    "overwritten": "P = {'a': 0, 'b': 0}\ndef f():\n P['a'] = 1\n return sum(P.values())",
+    "own copy": "P = {'a': 0}\ndef f():\n own = dict(P)\n own['a'] += 1\n return own['a']",
+    "of instances": "class A:\n L = []\n def __init__(self):\n  self.L = []\n  self.L.append(1)\ndef f(): return len(A().L)",
+    "imported anew": "import config\ndef f(): return config.count() * config.see()",
+    "generator that is seeded": "import random\nrng = random.Random()\ndef f():\n rng.seed(1)\n return rng.randint(1, 1)",
+}
+CARRY = "import sys; sys.modules"
+"""A line under the guard that forces a script to be carried."""
+
+
+class Swept(NamedTuple):
+    result: object
+    is_imported: bool
+    warnings: list[str]
+
+    @property
+    def left_state(self):
+        found = (
+            re.search(r"called before.* changes (.*?)\. Every", each) for each in self.warnings
+        )
+        return [each[1] for each in found if each]
+
+
+def sweep(model):
+    with Arguments([], model, None, {"name": None}, None, None) as given:
+        words, _ = given.resolved()
+    program = next(word for word in words if word.startswith("program="))
+    file = Path(program.removeprefix("program=").strip("'\"").rpartition(":")[0])
+    callers = {name: sys.modules.pop(name) for name in MODULES.keys() & sys.modules.keys()}
+    result = runpy.run_path(str(file))["f"]()
+    sys.modules.update(callers)
+    is_imported = file.name == "study.py" or ABOUT_TOP_LEVEL in file.read_text()
+    return Swept(result, is_imported, given.warnings)
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "argv", ["study.py", "9"])
+    monkeypatch.setattr("gc.collect", int)  # slow in a process that has collected all tests
+    write({f"{name}.py": text for name, text in MODULES.items()})
+    states = random.getstate(), np.random.get_state()  # noqa: NPY002 - scripts seed it
+    yield
+    random.setstate(states[0])
+    np.random.set_state(states[1])  # noqa: NPY002
+    for name in MODULES:
+        sys.modules.pop(name, None)
+
+
+def script(top, guarded="pass", after="pass", end=""):
+    """Execute a script, and return what its sweep and a call by hand after it have given."""
+    body = indent(f"{guarded}\nswept = sweep(f)\nby_hand = f()\n{after}", "    ")
+    path = Path("study.py").absolute()
+    path.write_text(f"{top}\nif __name__ == '__main__':\n{body}\n{end}")
+    os.utime(path, (1e9, 1e9))  # before this process began
+    linecache.checkcache()
+    variables = runpy.run_path(str(path), {"sweep": sweep}, "__main__")
+    return variables["swept"], variables["by_hand"]
+
+
+def with_alias(name):
+    alias, write = ALIASES[name]
+    return f"import config, engine\n{alias}\ndef f():\n {write}\n return engine.go()"
+
+
+@pytest.mark.parametrize("name", ALIASES)
+def test_part_of_a_module_stays_that_part_in_a_carried_script(name):
+    swept, by_hand = script(with_alias(name), CARRY)
+    assert swept == (by_hand, False, [])
+    assert re.search("[57]", by_hand)
+
+
+@pytest.mark.parametrize("name", ALIASES)
+def test_part_of_a_module_stays_that_part_in_cells(notebook, name):  # noqa: F811
+    model = notebook(with_alias(name))
+    before = sys.modules["engine"].go()
+    swept = sweep(model)
+    assert sys.modules["engine"].go() == before
+    assert swept == (model(), False, [])
+
+
+@pytest.mark.parametrize(
+    "guarded",
+    [
+        "x['beds'] = 5",
+        "ward = config.ward(); ward.update(beds=5)",
+        "def main():\n ward = config.ward()\n ward['beds'] = 5\n return sweep(f)\nfirst = main()\nsweep = lambda _: first",
+        "config.SETTINGS['usual'] = {'beds': 5}",
+        "config.SETTINGS.update(more=5)",
+    ],
+)
+def test_change_of_a_part_under_the_guard_reaches_the_module(guarded):
+    top = "import config, engine\nx, y = config.ward(), config.ward()['staff']"
+    swept, by_hand = script(f"{top}\ndef f():\n y[0] = 7\n return engine.go()", guarded)
+    assert swept == (by_hand, False, [])
+
+
+def test_change_through_an_alias_that_cannot_be_carried_is_named(notebook):  # noqa: F811
+    model = notebook(with_alias("array"), "for w in config.WARDS[:]: w['beds'] = 5")
+    assert "`w['beds'] = 5` does not reach the runs" in sweep(model).warnings[0]
+
+
+def test_generator_of_a_module_is_shared_with_it(notebook):  # noqa: F811
+    model = notebook(
+        "import config; a, b = config.RNG, config.STREAMS['a']",
+        "def f(): return a is config.RNG, b is config.STREAMS['a'], a.random(), b.random()",
+    )
+    first, second = sweep(model).result, (random.random(), sweep(model).result)[1]
+    assert first[:2] == (True, True)
+    assert {*first[2:]}.isdisjoint(second[2:])  # each run has its own stream
+
+
+def test_part_of_a_library_stays_that_part(notebook, monkeypatch):  # noqa: F811
+    write({"site-packages/config.py": MODULES["config"]})
+    monkeypatch.syspath_prepend(Path("site-packages").absolute())
+    model = notebook(
+        "import config; x = config.SETTINGS['ward']",
+        "def f():\n x['beds'] = 7\n return config.ward()['beds']",
+    )
+    assert sweep(model).result == 7
+
+
+@pytest.mark.parametrize("name", STATES)
+def test_pilot_call_leaves_nothing_in_an_imported_script(name):
+    assert script(STATES[name], "print(f())")[0] == (1, True, [])
+
+
+@pytest.mark.parametrize("name", STATES)
+def test_state_in_a_carried_script_is_named(name):
+    swept, _ = script(STATES[name], f"f(); {CARRY}")
+    assert (swept.result, swept.left_state) == (2, [name])
+
+
+@pytest.mark.parametrize("name", WITHOUT_STATE)
+def test_harmless_pilot_call_gets_no_warning(name):
+    swept, _ = script(WITHOUT_STATE[name], f"f(); {CARRY}")
+    assert (swept.result, swept.is_imported, swept.left_state) == (1, False, [])
+
+
+@pytest.mark.parametrize(
+    ("cells", "is_left"),
+    [
+        ([], False),
+        (["f()"], True),
+        (["%time f()"], True),
+        (["def pilot(model): return model()", "pilot(f)"], True),
+        (["import timeit; timeit.timeit(f, number=1)"], True),
+        (["print(f); g = f"], False),
+        (["f()", "waits = []"], False),
+        (["f()", "def reset(): waits.clear()", "reset()"], False),
+        (["f(); waits.clear()", "f()"], True),
+    ],
+)
+def test_state_in_cells_is_named_if_a_call_has_left_it(notebook, cells, is_left):  # noqa: F811
+    swept = sweep(notebook(STATES["waits"], *cells))
+    assert (swept.result, swept.left_state) == ((2, ["waits"]) if is_left else (1, []))
+
+
+def test_call_after_the_sweep_is_no_pilot_call():
+    assert script(STATES["waits"], CARRY)[0] == (1, False, [])
+
+
+def test_pilot_call_above_the_guard_is_named():
+    swept, _ = script(STATES["waits"] + "\nf()")
+    assert (swept.result, swept.left_state) == (2, ["waits"])
+
+
+@pytest.mark.parametrize(
+    ("top", "guarded"),
+    [
+        ("N = 1", "print(sum(waits) / len(waits), max(waits), waits[:3], [w for w in waits])"),
+        ("N = 1", "import statistics; assert statistics.mean(waits) > 0"),
+        ("import random\nrandom.seed(1)\nN = random.random()", "pass"),
+        ("import numpy as np\nrng = np.random.default_rng(1)\nN = rng.normal()", "pass"),
+        ("import numpy as np\nnp.random.seed(1)\nN = np.random.rand()", "pass"),
+        ("import networkx as nx\nN = list(nx.gnm_random_graph(9, 9, seed=1).edges)", "pass"),
+        ("import config\nN = config.ward()['beds']", "pass"),
+        ("import sqlite3\nN = sqlite3.complete_statement(';')", "pass"),
+        ("import logging\nlog = logging.getLogger('shop')\nlog.setLevel(5)\nN = log.level", "pass"),
+        ("import pathlib\npathlib.Path('out').write_text('')\nN = 1", "pass"),
+    ],
+)
+def test_script_that_gives_the_same_again_is_imported(top, guarded):
+    model = "waits = []\ndef f():\n waits.append(1)\n return len(waits), N"
+    swept, by_hand = script(f"{top}\n{model}", f"f()\n{guarded}", after="N = 2; waits.sort()")
+    assert swept == ((1, by_hand[1]), True, [])
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "from random import gauss\nN = gauss()",
+        "from numpy.random import rand\nN = rand()",
+        "from numpy.random import default_rng\nN = default_rng().random()",
+        "import random, time\nN = random.Random(time.time_ns()).random()",
+        "import scipy.stats\nN = scipy.stats.norm().rvs()",
+        "import pandas as pd\nN = pd.Series(range(999)).sample(3).tolist()",
+        "import secrets\nN = secrets.token_hex()",
+        "import config\nN = config.noise()",
+        "import os\nN = os.environ.get('BEDS')",
+        "from local import BEDS as N",
+        "import argparse\np = argparse.ArgumentParser()\np.add_argument('n')\na = p.parse_args()\nN = 1",
+        "open('log.txt', 'w').close()\nN = 1",
+        "if __name__ == '__main__': M = 2\nprint(M)\nN = 1",
+    ],
+)
+def test_script_whose_top_level_cannot_be_repeated_is_carried(top):
+    swept, by_hand = script(f"{top}\ndef f(): return N")
+    assert swept == (by_hand, False, [])
+
+
+@pytest.mark.parametrize("made", ["default_rng(1)", "{'a': [default_rng(1)]}"])
+def test_generator_at_the_top_does_not_make_all_runs_equal(made):
+    swept, _ = script(f"from numpy.random import default_rng\nrng = {made}\ndef f(): return rng")
+    assert not swept.is_imported
+    assert "Each run gets a new one" in swept.warnings[0]
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "def g(): return 5\ndef f(): return eval('g')()",
+        "import os\nN = os.getenv('BEDS')\ndef g(): return 5\ndef f(): return eval('g')(), N",
+        "import threading\nLOCK = threading.Lock()\ndef f(): return LOCK.locked()",
+        "import time\nSTART = time.time()\ndef f(): return time.time() >= START",
+        "import config\nconfig.use(6)\ndef f(): return config.CURRENT",
+    ],
+)
+def test_script_that_cannot_be_carried_is_imported(top):
+    swept, by_hand = script(top)
+    assert swept == (by_hand, True, [])
+
+
+def test_lines_below_the_guard_are_not_imported():
+    assert script("N = 1\ndef f(): return N", end="N = 2\nprint(swept)")[0] == (1, True, [])
