@@ -17,6 +17,7 @@ RELEASES = {
     for f in ROOT.glob("tests/support/surface/*.yaml")
 }
 NEWEST = "89b2842d"
+"""0.6.0 was also released as c30dd11d, whose names and stored formats are those of this record."""
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
     'design.path="???"': "design.path=points.csv",
