@@ -17,7 +17,13 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.user_models.settings import ExternalExperiment
-from quorumlab.sim_core.user_models.variables import ENV_COPY, ENV_SET, THREAD_COUNTS, not_set
+from quorumlab.sim_core.user_models.variables import (
+    ENV_COPY,
+    ENV_SET,
+    NUMBA_THREADS,
+    THREAD_COUNTS,
+    not_set,
+)
 
 OF_A_LAUNCHER = re.compile(r"\$\{hydra[:.]job\.(num|id)\}")
 OF_THE_PROCESS = ("hydra", "resources")
@@ -134,5 +140,5 @@ def _about_threads(settings: Mapping[str, Any]) -> str | None:
 
 
 def _threads_in(variables: Mapping[str, str]) -> int:
-    texts = (variables.get(name, "") for name in THREAD_COUNTS)
+    texts = (variables.get(name, "") for name in (*THREAD_COUNTS, NUMBA_THREADS))
     return max((int(text) for text in texts if text.isdecimal()), default=0)

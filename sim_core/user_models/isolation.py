@@ -13,8 +13,10 @@ clean and far quicker. But it loses the threads of its parent, and shares its so
    once in a new interpreter. Forks are used if both give the same numbers in time.
 4. Otherwise runs get a fork.
 
-The test in step 3 is short, and can miss a library that rejects a fork later. So if a fork then
-crashes, `Forks.give_up` switches to new interpreters, and the run starts over.
+Neither test finds every library that rejects a fork. For example, Numba compiles a parallel function with
+a signature at the import, and its OpenMP layer then ends each fork that calls it. So if a fork crashes,
+`Forks.give_up` switches to new interpreters, and the run or trial starts over. If the interpreter crashes
+too, the fork was not the cause, and `Forks.take_back` lets later runs have forks again.
 
 No function is exempt from isolation, because code that provably keeps no state could not even use
 NumPy. `ExternalRun._run` (`run.py`) is what notices a crash and starts the run over.
@@ -37,7 +39,11 @@ class Forks:
     """What is known about the forks of one model's process."""
 
     is_proved: bool | None = None
-    """Whether a fork has agreed with a new interpreter. None if they were not compared."""
+    """Whether a fork has agreed with a new interpreter. None if they were not compared, and False also
+    once forks are given up."""
+    _was_proved: bool | None = None
+    _has_crashed = False
+    _is_second_try = False
 
     def isolation(
         self, request: Request, model: Description, ask: Ask, import_seconds: float
@@ -56,19 +62,36 @@ class Forks:
             self.is_proved = _agree(request, ask, 2 * import_seconds + SPARE_SECONDS)
         return "process" if self.is_proved is False else "fork"
 
-    def give_up(self) -> bool:
-        """After a signal has ended a run, go on with interpreters if only the short test spoke for forks.
+    def begin_request(self) -> bool:
+        """Forget how the last request ended. Return whether this one is the first after `give_up`."""
+        is_second_try = self._is_second_try
+        self._has_crashed = self._is_second_try = False
+        return is_second_try
 
-        Apple's libraries reject a fork with various signals, among them SIGKILL. If the signal had
-        another cause, such as a lack of memory, the interpreter gets it too, and the run fails.
+    def note_crash(self, *, was_killed: bool) -> None:
+        """Note that a signal has ended a fork which the user has not asked for.
+
+        On Linux, SIGKILL comes from a user or from a lack of memory. But Apple's libraries reject a
+        fork with it too, and there the short test has spoken for forks.
+        """
+        self._has_crashed = not was_killed or bool(self.is_proved)
+
+    def give_up(self) -> bool:
+        """If the last request has crashed in a fork, go on with interpreters.
 
         Returns:
-            Whether forks are given up now, so that the run deserves another try.
+            Whether forks are given up now, so that the request deserves another try.
         """
-        if not self.is_proved:
+        if not self._has_crashed:
             return False
-        self.is_proved = False
+        self._was_proved = self.is_proved
+        self.is_proved = self._has_crashed = False
+        self._is_second_try = True
         return True
+
+    def take_back(self) -> None:
+        """Go on with forks, because the second try has crashed in an interpreter too."""
+        self.is_proved = self._was_proved
 
 
 def time_limit(

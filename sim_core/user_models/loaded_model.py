@@ -25,7 +25,7 @@ import os
 import time
 import weakref
 from collections.abc import Callable, Generator, Hashable
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
@@ -90,6 +90,8 @@ class LoadedModel:
         """Why the first checkpoint has failed its proof."""
         self.unshared_warm_ups: dict[str, Doubt] = {}
         """See `SharedWarmUp`."""
+        self.passed_interventions: dict[str, tuple[Any, ...]] = {}
+        """See `trials/intervention.py`."""
         self.description: Description = {}
         """What the last process has said about the model."""
         self.forks, self.last_isolation = Forks(), ""
@@ -156,7 +158,55 @@ class LoadedModel:
         if request.get("saves") or request.get("resume"):
             self.checkout.save_stamps()
         sent = request | {"edits": {}, "isolation": self.last_isolation, "sent_at": time.time()}
-        return process.ask(sent, poll, max_mb)
+        is_python = request["binding"]["kind"] not in ("command", "program")
+        is_default_fork = is_python and not request["isolation"] and self.last_isolation == "fork"
+        responses = process.ask(sent, poll, max_mb)
+        return self._watched(process, responses, is_default_fork=is_default_fork)
+
+    def _watched(
+        self, process: ModelProcess, responses: Generator[Response], *, is_default_fork: bool
+    ) -> Generator[Response]:
+        """Yield the responses, and tell `forks` how the request has ended."""
+        is_second_try = self.forks.begin_request()
+        try:
+            yield from responses
+        except ModelFailed:
+            if process.has_crashed and is_second_try:
+                self.forks.take_back()
+                self._isolation = None
+            elif process.has_crashed and is_default_fork:
+                self.forks.note_crash(was_killed=process.was_killed)
+            raise
+
+    def answer(
+        self, request: Request, poll: Callable[[], None], max_mb: float | None = None
+    ) -> Response:
+        """Return the only response to a task. As with a run, a fork that crashes gets another try.
+
+        Raises:
+            ModelFailed: the model has failed.
+        """
+        try:
+            (response,) = self.ask(request, poll, max_mb)
+        except ModelFailed:
+            if not self.forks.give_up():
+                raise
+            (response,) = self.ask(request, poll, max_mb)
+        return response
+
+    @cached_property
+    def fixed_variables(self) -> dict[str, str]:
+        """The variables that the model has on every machine, see `variables.py`."""
+        version = self.checkout.version
+        sources = (
+            self.store.content(file.sha256)
+            for name, file in version.files.items()
+            if name in version.required and file.is_copied and name.endswith((".py", ".ipynb"))
+        )
+        sets_threads = "numba" in version.modules and any(
+            b"numba" in source and b"set_num_threads" in source for source in sources
+        )
+        return self._job.fixed(limits_numba=not sets_threads)
 
     @property
     def answering(self) -> ModelProcess:
@@ -235,7 +285,13 @@ class LoadedModel:
         version = self.checkout.version
         names = sorted(version.files), version.folders, version.modules
         variables = {k: v for k, v in os.environ.items() if not k.startswith("QUORUMLAB_")}
-        return self.checkout.root, self.checkout.cwd, names, self._isolation, variables
+        return (
+            self.checkout.root,
+            self.checkout.cwd,
+            names,
+            self._isolation,
+            variables | self.fixed_variables,
+        )
 
     def _forked_process(self) -> ModelProcess | None:
         """Return a process that has the model's libraries already, or None if there is none."""
@@ -268,7 +324,7 @@ class LoadedModel:
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
         variables = (
             variables
-            | self._job.fixed()
+            | self.fixed_variables
             | {
                 COPY: json.dumps(copy | {"isolation": self._isolation}),
                 "PWD": str(checkout.cwd),

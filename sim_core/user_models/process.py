@@ -96,6 +96,8 @@ class ModelProcess:
         self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
         self.has_crashed = False
         """Whether a signal that we did not send has ended the process during a request."""
+        self.was_killed = False
+        """Whether that signal was SIGKILL."""
         self.last_stack = ""
         """Where the model stood when a limit stopped it."""
         position = self._new_folder(own_folder)
@@ -219,8 +221,9 @@ class ModelProcess:
                     return
             exit_code = self._process.wait()
             self.has_crashed = exit_code < 0 and not self._is_closed
+            self.was_killed = exit_code == -signal.SIGKILL
             cause = f"exit code {exit_code}" if exit_code >= 0 else signal.Signals(-exit_code).name
-            if exit_code == -signal.SIGKILL:
+            if self.was_killed:
                 cause += " (sent by a user, or because memory ran out)"
             raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
         except RunFailed:

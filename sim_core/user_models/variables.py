@@ -5,7 +5,9 @@ The settings are Hydra's own. `env_set` has values that are stored and enter the
 `$NAME` stands for them wherever a model prints them.
 
 The numbers of threads and the hash seed are always set, because results would otherwise differ between
-machines and between processes.
+machines and between processes. They are not in a run's key unless the user sets them. Numba reads only its
+own variable, and gives each thread a random generator that no seed reaches. But that variable is also the
+most that `numba.set_num_threads` accepts, so a model that calls this function does not get it by default.
 """
 
 from __future__ import annotations
@@ -26,6 +28,8 @@ THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
 """Unless they are set, the second and third take the value of the first, as they do by hand."""
 THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"
 """NumPy uses Apple's Accelerate there, which reads only this. It follows too, unless it is copied."""
+NUMBA_THREADS = "NUMBA_NUM_THREADS"
+"""It follows too, unless it is copied, or the model chooses its number itself."""
 HASH_SEED = "PYTHONHASHSEED"
 MIN_SECRET = 6
 """Shorter values, such as `1` or `true`, occur in a text by chance."""
@@ -63,13 +67,16 @@ class JobSection(Frozen):
     """The environment variables that quorumlab copies from your command to other machines.
     It does not store their values, and they are no part of a run's key."""
 
-    def fixed(self) -> dict[str, str]:
+    def fixed(self, *, limits_numba: bool = True) -> dict[str, str]:
         """Return the variables that are the same for every command and on every machine.
 
         A sum depends on the number of threads, and the order of a set on the hash seed.
         """
         threads = self.env_set.get(THREAD_COUNTS[0], "1")
-        counts = [name for name in (*THREAD_COUNTS, THREADS_ON_MACOS) if name not in self.env_copy]
+        names = [*THREAD_COUNTS, THREADS_ON_MACOS]
+        if limits_numba:
+            names.append(NUMBA_THREADS)
+        counts = [name for name in names if name not in self.env_copy]
         return dict.fromkeys(counts, threads) | {HASH_SEED: "0"} | self.env_set
 
     def named_files(self, start: Path) -> list[str]:

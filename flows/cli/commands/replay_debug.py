@@ -33,6 +33,7 @@ from quorumlab.sim_core.user_models.request import prepared_request
 from quorumlab.sim_core.user_models.script.main_function import Found, Lines, MainFunction
 from quorumlab.sim_core.user_models.script.writer import likely_mesa_seed, spelling, written
 from quorumlab.sim_core.user_models.settings import ExternalSettings
+from quorumlab.sim_core.user_models.variables import NUMBA_THREADS
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.execution.failures import can_debug
@@ -65,12 +66,16 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
         raise UserError(
             f"--pdb is for your own models in Python. For this run, see: quorumlab logs {row.run_key[:12]}"
         )
-    environment = DEFAULTS | os.environ | stored.hydra.job.fixed()
     store = VersionStore(workspace.folder)
     then = store.version(stored.frozen)
     with chdir(store.start_of(then)), planning_cache(workspace.folder):
         settings = _with_todays_files(stored, workspace.folder)
         loaded = loaded_model_of(settings)
+    environment = (
+        DEFAULTS
+        | os.environ
+        | stored.hydra.job.fixed(limits_numba=NUMBA_THREADS in loaded.fixed_variables)
+    )
     request = prepared_request(settings, replicate, loaded)
     found = Found([], mesa_seed=likely_mesa_seed(settings, replicate, loaded))
     spelled = spelling(request, lambda each: loaded.ask(each, lambda: None))

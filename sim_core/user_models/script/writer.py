@@ -57,7 +57,7 @@ def script_of(
     """
     request = prepared_request(settings, replicate, loaded)
     writer = MainFunction(settings, loaded, request, spelling(request, ask), found, steps)
-    variables = _variables(settings, is_inherited=not is_for_user)
+    variables = _variables(settings, loaded, is_inherited=not is_for_user)
     return written(writer, [*variables, *_edits(settings, replicate, loaded)])
 
 
@@ -109,7 +109,7 @@ def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
     return expression
 
 
-def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
+def _variables(settings: ExternalSettings, loaded: LoadedModel, *, is_inherited: bool) -> Lines:
     """Yield the lines that give a script the run's environment.
 
     Inherited search paths are kept, because they lead into the private copy.
@@ -117,7 +117,9 @@ def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
     job = settings.hydra.job
     if job.env_copy and not is_inherited:
         yield call_text("expect_variables", *map(repr, job.env_copy))
-    fixed = {k: v for k, v in job.fixed().items() if not (is_inherited and k in SEARCH_PATHS)}
+    fixed = {
+        k: v for k, v in loaded.fixed_variables.items() if not (is_inherited and k in SEARCH_PATHS)
+    }
     defaults = [f"{name}={value!r}" for name, value in DEFAULTS.items()]
     yield call_text("restart_with", repr(fixed), *defaults)
 

@@ -47,8 +47,7 @@ def first_steps(
 ) -> Response:
     """Return what a few steps show. They change no file outside the private copy."""
     request = prepared_request(settings, Replicate(1, 0), loaded)
-    (response,) = loaded.ask(request | {"task": task, "is_protected": True}, poll, max_mb)
-    return response
+    return loaded.answer(request | {"task": task, "is_protected": True}, poll, max_mb)
 
 
 def trial_of(

@@ -25,7 +25,12 @@ sys.modules["quorumlab_worker"].__path__ = [{str(process.WORKER.parent)!r}]
 import quorumlab_worker.server
 """
 MAIN = "import sys; del sys.path[0]; sys.modules['quorumlab_worker.server'].main(sys.argv[1])"
-OF_A_MODEL = {"PYTHONHASHSEED": "0", "OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"}
+OF_A_MODEL = {
+    "PYTHONHASHSEED": "0",
+    "OMP_NUM_THREADS": "1",
+    "OPENBLAS_NUM_THREADS": "1",
+    "NUMBA_NUM_THREADS": "1",
+}
 IMPORTS_MESA = re.compile(rb"(?m)^(import (\w+, )*|from (quorumlab\.)?)mesa\b")
 
 
