@@ -37,6 +37,7 @@ from quorumlab.flows.config.hydra_config import (
     unresolved,
 )
 from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.offered_intervention import say_if_only_offered
 from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
@@ -128,6 +129,7 @@ def compose_experiment(
         config = with_table_of_draws(config, [point.settings for point in found] or [{}])
         config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
+        say_if_only_offered(config, found)
         check_variables(config, found, unresolved(config_name, sweeps[0]).values)
         config, found = with_needed_interpolations(config, found)
         flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
@@ -253,6 +255,7 @@ def compose_optimisation(
             )
         config = with_callers_mlflow(config, overrides)
         config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
+        say_if_only_offered(config)
         check_variables(config, [], unresolved(config_name, overrides).values)
         return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])
 

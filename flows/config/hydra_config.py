@@ -40,7 +40,7 @@ from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.names import is_foreign, names_in, with_readable_key
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
-from quorumlab.flows.config.project_files import leaves, project_files
+from quorumlab.flows.config.project_files import ProjectFile, files_read, leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
 from quorumlab.flows.config.variables import explained_copying, take_variables
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
@@ -113,6 +113,8 @@ class Composition:
     values: Values
     hydra: Values
     """Hydra's own settings."""
+    files: tuple[ProjectFile, ...]
+    """The user's files that are part of it."""
 
 
 def composed(config_name: str, overrides: Sequence[str]) -> Values:
@@ -195,7 +197,7 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
         set_names(values, names_in(word), _value_of(word))
     for each in given:
         set_key(values, each.key, each.value if each.is_inert else None)
-    return Composition(values, found.hydra)
+    return Composition(values, found.hydra, found.files)
 
 
 def _is_plain(override: str) -> bool:
@@ -255,6 +257,7 @@ def _value_of(override: str) -> Any:
 
 @lru_cache(maxsize=256)
 def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
+    earlier = files_read()
     try:
         with explained_copying():
             config = hydra.compose(config_name, list(overrides), return_hydra_config=True)
@@ -272,7 +275,9 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
         if settings["runtime"]["choices"].get(group) != "basic":
             raise ConfigurationError(f"{hydra_advice(group)}", key=group)
     values |= take_variables(settings["job"])
-    return Composition({str(key): value for key, value in values.items()}, settings)
+    # A file that is read again gets a new record.
+    files = tuple(file for file in files_read() if not any(file is each for each in earlier))
+    return Composition({str(key): value for key, value in values.items()}, settings, files)
 
 
 def provide_plugins(overrides: Iterable[str]) -> None:

@@ -67,6 +67,10 @@ OF_VALUES = ("parameters", SECTION)
 """The sections with the model's own names."""
 TABLES = "uncertainty.table"
 """Under `choices`, it lists tables of draws."""
+STEP_HELP = (
+    "The first step with the change. The intervention is made only if you change one of its "
+    "fields, or give one a list."
+)
 FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried"}
 """The parts of a binding that change no run."""
 
@@ -107,7 +111,7 @@ class Registration:
             k.removeprefix(prefix): v for k, v in self.choices.items() if k.startswith(prefix)
         }
         types = {name: "float" for name, value in leaves(dict(section)) if type(value) is int}
-        descriptions = {STEP: "The first step with the change. The steps before it are shared."}
+        descriptions = {STEP: STEP_HELP}
         return Registration(
             self.config,
             section,

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.table_columns import keys_of, known_keys, matches, reading_of, values_of
 from quorumlab.flows.config.table_files import cells_of_setting
+from quorumlab.flows.config.table_totals import without_totals
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TableDesign
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
@@ -36,7 +37,7 @@ LABELS = ("label", "scenario", "name", "point")
 COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
 NO_KEYS = re.compile(rf"{COUNTERS}|\w+__|(note|comment|remark|description)s?", re.IGNORECASE)
 """Columns that samplers and people add. They are left out, unless the model has such a key."""
-FOOTNOTE = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*", re.IGNORECASE)
+FOOTNOTE = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*|`{3,}", re.IGNORECASE)
 
 
 class Scenarios(NamedTuple):
@@ -65,6 +66,7 @@ def with_table_of_draws(
     names = [n for n in cells.names if matches(n, known) or not _is_no_key(cells, n)]
     keys = keys_of(names, known, f"{place}={settings.table}")
     cells = cells.without_remarks(_summaries(cells, {n: known.get(key) for n, key in keys.items()}))
+    cells = without_totals(cells, names)
     columns, n_characters = {}, 0
     for name, key in keys.items():
         values = values_of(cells, name, key, known.get(key), settings.table)
@@ -91,6 +93,21 @@ def with_table_of_draws(
     filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
     filled["reading"] = reading_of(cells, keys, known, "draw")
     return config.with_settings({"uncertainty": settings.model_dump() | filled})
+
+
+def keys_set_by_tables(config: ExperimentConfig, workspace: Path) -> list[str]:
+    """Return the keys that the columns of the tables of scenarios and of draws may set.
+
+    Raises:
+        UserError: a table cannot be read.
+    """
+    names: list[str] = []
+    if isinstance(config.design, TableDesign):
+        names += _scenario_cells(config.design, config).names
+    if config.uncertainty.table is not None:
+        names += _draws(config.uncertainty.table, workspace, "uncertainty.table")[0].names
+    known = known_keys(config, [{}])
+    return [key for name in names for key in matches(name, known)]
 
 
 def _is_no_key(cells: Cells, name: str) -> bool:
@@ -182,6 +199,7 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
         n for n in cells.names if n != label and (matches(n, known) or not _is_no_key(cells, n))
     ]
     keys = keys_of(names, known, f"design.path={design.path}")
+    cells = without_totals(cells, names)
     columns = [values_of(cells, n, key, known.get(key), design.path) for n, key in keys.items()]
     labels = [] if label is None else [" ".join(text.split()) for text in cells.frame[label]]
     counts = Counter(labels)
@@ -205,7 +223,7 @@ def with_reading_of_scenarios(
 
 
 def _is_footnote(cells: Cells, number: int) -> bool:
-    """Return whether a last row is a footnote. `max` and `total` are good names for a scenario."""
+    """Return whether a last row is a footnote. `table_totals.py` judges rows such as `Total`."""
     first, *rest = filter(None, cells.row(number).values())
     return not rest and bool(FOOTNOTE.fullmatch(first))
 
@@ -217,10 +235,9 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
         ConfigurationError: it could as well set a parameter.
     """
     exact = {key for name in cells.names for key in matches(name, known, is_exact=True)}
-    free = [name for name in cells.names if not matches(name, known, is_exact=True)]
-    first = next(
-        (n for n in cells.names if n not in cells.numeric or not _is_no_key(cells, n)), None
-    )
+    filled = [name for name in cells.names if cells.frame[name].any()]
+    free = [name for name in filled if not matches(name, known, is_exact=True)]
+    first = next((n for n in filled if n not in cells.numeric or not _is_no_key(cells, n)), None)
     named = [name for name in free if name.lower() in LABELS]
     for name in [*named, *(n for n in free if n == first and n not in cells.numeric)]:
         keys = [key for key in matches(name, known) if key not in exact]

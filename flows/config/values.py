@@ -30,6 +30,7 @@ from quorumlab.flows.config.hydra_config import (
 )
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.models import located
+from quorumlab.flows.config.offered_intervention import without_offer
 from quorumlab.flows.config.overrides import as_name, refuse_hostile
 from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
@@ -55,7 +56,8 @@ def load_values(
     values.pop("choices", None)  # for forms
     note_policies(word for own in study.values() for word in own)
     # For a user's model, this freezes the project, reads the ledger and tries the model.
-    values = Preparation.of(load_model(values["model"])).complete(values)
+    complete = Preparation.of(load_model(values["model"])).complete
+    values = complete(without_offer(values, config_name, overrides, complete))
     resolve = partial(composed, config_name, overrides)
     texts = unresolved(config_name, overrides).values
     return values | interpolations_in(values["model"], texts, resolve), study

@@ -3,11 +3,16 @@
 An assignment can succeed and do nothing. If the agents have copied `model.tax` when they were made, they
 never see the new value. No single run shows that, but two runs do: with the same seed and another tax,
 their results are the same to the last digit.
+
+An assignment can also undo a sweep. With `parameters.tax=0.1,0.2 intervention.tax=0`, both points have
+the same tax after the intervention, and the answer understates what the tax does. Only the names show
+that, so a parameter and an attribute count as the same if one's dotted name ends with the other's.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
@@ -16,7 +21,9 @@ from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.model_interface.warm_ups import APPLY, INTERVENTION, StoredWarmUps
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -70,6 +77,7 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
             advice = "Raise simulation.steps, or write intervention.step=null for never."
         text = f"{len(missed):,} of {len(planned):,} runs ended before their intervention"
         yield Doubt("intervention-not-reached", text, advice=advice)
+    yield from _overwritten_parameters([run for run, _ in planned])
     if any(run.details.get("reproducible") is False for run in finished):
         return  # its results differ anyway
     if planned and (idle := _without_effect([_Treated.of(run) for run in finished])):
@@ -78,6 +86,47 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
         for doubt, names in ((COPIED, attributes), (IDLE_FUNCTION, functions)):
             if names:
                 yield Doubt(doubt.code, doubt.message, names, doubt.advice)
+
+
+def _overwritten_parameters(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
+    """Yield a warning for each parameter that varies among the runs, and that an intervention has changed."""
+    changed = dict.fromkeys(path for run in runs for path in run.details.get("changed", ()))
+    changed.pop(APPLY, None)
+    distinct = {(run.label, run.draw): run for run in runs}.values()
+    points = {run.label: run for run in distinct}.values()
+    keys = dict.fromkeys(
+        key
+        for run in points
+        for key in (*flatten(run.config.get("parameters", {}), "parameters"), *(run.drawn or ()))
+        if key.startswith("parameters.")
+    )
+    for path, key in product(changed, keys):
+        if not _are_namesakes(path, key.removeprefix("parameters.")):
+            continue
+        attribute = f"{INTERVENTION}.{path}"
+        setting = (run for run in distinct if _has_setting(run, attribute))
+        if len({repr(stored_setting(_identity(run), key)) for run in setting}) > 1:
+            yield Doubt(
+                "intervention-overwrites-parameter",
+                "An intervention overwrites a parameter that varies ({subjects}), so the "
+                "parameter's values count only before the intervention",
+                (attribute, key),
+                "To compare them over whole runs, leave that attribute out of the intervention.",
+            )
+
+
+def _has_setting(run: RunRecord, key: str) -> bool:
+    return stored_setting(_identity(run), key) is not ABSENT
+
+
+def _are_namesakes(path: str, parameter: str) -> bool:
+    """Return whether one dotted name ends with the other.
+
+    >>> _are_namesakes("scenario._tax", "tax"), _are_namesakes("sheep.rate", "wolves.rate")
+    (True, False)
+    """
+    pairs = zip(reversed(path.split(".")), reversed(parameter.split(".")), strict=False)
+    return all(one.lstrip("_") == other.lstrip("_") for one, other in pairs)
 
 
 class _Treated(NamedTuple):

@@ -5,14 +5,19 @@ Each decision that the user has not made is marked "(guessed)", so that a wrong 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import json
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
 
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.binding import Binding
-from quorumlab.sim_core.user_models.intervention import values_of
+from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 
+CHANGE = "change"
+"""The title of the line about the intervention."""
+MAX_VALUES = 5
 RUNS_BY = {
     "function": "one call",
     "hydra": "one call, with parameters as overrides",
@@ -45,7 +50,7 @@ def binding_lines(settings: ExternalSettings, binding: Binding) -> list[tuple[st
     if files:
         lines.insert(1, ("edited", f"{listed(files)}, in a copy for each run"))
     if settings.intervention:
-        lines.append(("change", _change(settings)))
+        lines.append((CHANGE, _change(settings)))
     return lines
 
 
@@ -56,9 +61,57 @@ def _change(settings: ExternalSettings) -> str:
     what = f"sets {listed(names)}" if names else "nothing"
     if section.get(APPLY):
         what = "calls a function"
-    if settings.checkpoints is False:
-        return f"{what} in mid-run; each run simulates its own warm-up"
-    return f"{what} in mid-run, after a warm-up for each seed"
+    return f"{what} in mid-run{_warm_up(settings.checkpoints)}"
+
+
+def change_in_words(
+    sections: Sequence[Mapping[str, Any]], varying: Collection[str], *, checkpoints: bool | None
+) -> str:
+    """Describe the interventions of all points with their values. `varying` keys are drawn or searched.
+
+    >>> taxes = [{"step": 5, "tax": 0}, {"step": 5, "tax": 0.1}]
+    >>> change_in_words(taxes, (), checkpoints=None)
+    'sets tax to 0 or 0.1 at step 5, after a warm-up for each seed'
+    """
+    is_step_open = f"{SECTION}.{STEP}" in varying
+    acting = [each for each in sections if each and (is_step_open or each[STEP] is not None)]
+    if not acting:
+        return f"none, because {SECTION}.{STEP} is null"
+    values: dict[str, list[Any]] = {}
+    for section in acting:
+        for path, value in assignments(dict(section)):
+            values.setdefault(path, []).append(value)
+    texts = {
+        path: "a varying value" if f"{SECTION}.{path}" in varying else _alternatives(own)
+        for path, own in values.items()
+    }
+    step = texts.pop(STEP)
+    function = texts.pop(APPLY, "null")
+    if function != "null":
+        arguments = listed([f"{path} {text}" for path, text in texts.items()])
+        what = f"calls {function} with {arguments}" if arguments else f"calls {function}"
+    elif texts:
+        what = "sets " + listed([f"{path} to {text}" for path, text in texts.items()])
+    else:
+        what = "nothing"
+    when = "at a varying step" if is_step_open else f"at step {step}"
+    if len(acting) < len(sections):
+        when += f" in {len(acting):,} of {len(sections):,} points"
+    return f"{what} {when}{_warm_up(checkpoints)}"
+
+
+def _alternatives(values: Sequence[Any]) -> str:
+    *others, last = dict.fromkeys(v if isinstance(v, str) else json.dumps(v) for v in values)
+    if len(others) >= MAX_VALUES:
+        return f"one of {len(others) + 1:,} values"
+    *others, last = map(shortened, (*others, last))
+    return f"{', '.join(others)} or {last}" if others else last
+
+
+def _warm_up(checkpoints: bool | None) -> str:  # noqa: FBT001 - the value of a setting
+    if checkpoints is False:
+        return "; each run simulates its own warm-up"
+    return ", after a warm-up for each seed"
 
 
 def _guessed(binding: Binding, field: str) -> str:

@@ -5,7 +5,8 @@
 
 The names are the model's own, so no schema knows them. This module checks only the form of the section.
 `trials/intervention.py` asks the model whether the names exist, `model_process/calling/intervention.py`
-makes the change, and `branching.py` lets runs share the steps before it.
+makes the change, and `branching.py` lets runs share the steps before it. A section that a model's file only
+offers to its form never gets here (`flows/config/offered_intervention.py`).
 """
 
 from __future__ import annotations
@@ -73,7 +74,9 @@ def completed_section(values: Mapping[str, Any]) -> Values:
         raise ConfigurationError(
             "expected intervention.step=N and intervention.NAME=VALUE", key=SECTION
         )
-    for study, key, factor in _factors(values):
+    for study, key, factor in factors_in(values):
+        if not key.startswith(f"{SECTION}."):
+            continue
         if key == APPLY_KEY and isinstance(factor, list):
             note_functions(factor)
         if part_at({SECTION: section}, key) is not ABSENT:
@@ -99,15 +102,13 @@ def _with_text_keys(value: Any) -> Any:
     return {str(key): _with_text_keys(part) for key, part in value.items()}
 
 
-def _factors(values: Mapping[str, Any]) -> Iterator[tuple[str, str, Any]]:
-    """Yield the study, key and values of each factor within the section."""
+def factors_in(values: Mapping[str, Any]) -> Iterator[tuple[str, str, Any]]:
+    """Yield the study, key and values of each factor among composed or stored values."""
     for study in WITH_FACTORS:
         given = (values.get(study) or {}).get("factors")
-        for key, factor in (
-            flat_factors(given) if given and isinstance(given, dict) else {}
-        ).items():
-            if str(key).startswith(f"{SECTION}."):
-                yield study, key, factor
+        if given and isinstance(given, dict):
+            for key, factor in flat_factors(given).items():
+                yield study, str(key), factor
 
 
 def _from_the_project(function: str) -> str:

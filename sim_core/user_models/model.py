@@ -88,7 +88,11 @@ from quorumlab.sim_core.user_models.settings import (
     ExternalSettings,
     name_of,
 )
-from quorumlab.sim_core.user_models.trials.intervention import expect_fitting, expect_stepped
+from quorumlab.sim_core.user_models.trials.intervention import (
+    expect_fitting,
+    expect_stepped,
+    with_enums,
+)
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.versions.version import Version
 
@@ -131,7 +135,7 @@ class External(
     name = "external"
     settings = ExternalSettings
     experiment = ExternalExperiment
-    derived_keys = ("binding", "resources")
+    derived_keys = ("binding", "resources", "corrections")
     informative_keys = ("share",)
     change_section = SECTION
     checks_seed = True
@@ -175,6 +179,7 @@ class External(
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
         found = with_dictionaries(_detected(given, values), loaded_model_of(given), values)
         expect_stepped(found, loaded_model_of(given))
+        found = with_enums(found, loaded_model_of(given))
         return values | {
             **_findings(found, values),
             "code": version.code,

@@ -19,7 +19,7 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
 )
 from quorumlab.sim_core.text.doubts import from_stored
-from quorumlab.sim_core.user_models.binding_words import binding_lines
+from quorumlab.sim_core.user_models.binding_words import CHANGE, binding_lines, change_in_words
 from quorumlab.sim_core.user_models.pool import described, loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of
 from quorumlab.sim_core.user_models.run import ExternalRun
@@ -74,8 +74,13 @@ def _model_notes(settings: ExternalSettings) -> list[Note]:
     parameters = [
         f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]
-    lines = [*binding_lines(settings, binding), ("parameters", ", ".join(parameters) or "none")]
-    return [Note(title, text) for title, text in lines]
+    lines = dict(binding_lines(settings, binding))
+    if settings.intervention:  # of the rehearsed point, as the parameters are
+        lines[CHANGE] = change_in_words(
+            [settings.intervention], (), checkpoints=settings.checkpoints
+        )
+    lines["parameters"] = ", ".join(parameters) or "none"
+    return [Note(title, text) for title, text in lines.items()]
 
 
 def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: Note) -> list[Note]:

@@ -8,7 +8,11 @@ from typing import Any
 
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.user_models.binding_words import CHANGE, change_in_words
+from quorumlab.sim_core.user_models.intervention import SECTION
 from quorumlab.sim_core.user_models.provenance import binding_notes
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES
 from quorumlab.sim_core.versions.sharing import shared_paths, too_large_in_words
@@ -33,8 +37,10 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
     config = experiment.config
     if (version := version_of(ledger.workspace, config)) is None:
         return
-    if lines := binding_notes(experiment.first_point):
-        yield "\n".join(f"{line.title:<9}{line.text}" for line in lines)
+    lines = {line.title: line.text for line in binding_notes(experiment.first_point)}
+    if lines:
+        lines |= _change_line(experiment)
+        yield "\n".join(f"{title:<9}{text}" for title, text in lines.items())
     if version.is_partial:
         yield (
             f"{version.root} has more than {MAX_FILES:,} files or 1 GiB, so only the files that the "
@@ -58,6 +64,19 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
     last = next((each for each in others if _program(each.config) == _program(config)), None)
     if last is not None and (changes := changed_files(ledger.workspace, last.config, config)):
         yield f"new version of the model since {last.name}: {listed(changes)}"
+
+
+def _change_line(experiment: Experiment) -> dict[str, str]:
+    """Return the line with the steps and values of all points' interventions, if there are any."""
+    points = [experiment.config | point["settings"] for point in experiment.points]
+    points = points or [experiment.config]
+    sections = [point.get(SECTION, {}) for point in points]
+    if not any(sections):
+        return {}
+    config = experiment_config(points[0])
+    varying = {*config.drawn_keys, *config.optimise.factors}
+    varying.update(config.interpolations.get("texts", ()))
+    return {CHANGE: change_in_words(sections, varying, checkpoints=points[0]["checkpoints"])}
 
 
 def _program(config: Mapping[str, Any]) -> str:

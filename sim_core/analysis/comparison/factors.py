@@ -44,7 +44,9 @@ def _differing_settings(
 ) -> Sequence[Mapping[str, Any]]:
     by_label = {record.label: record.config for record in records}
     configs = [by_label.get(label, {}) for label in labels]
-    return differing_settings(configs, point_names(configs))
+    names = point_names(configs)
+    chosen = [{k: v for k, v in each.items() if k not in names.derived_keys} for each in configs]
+    return differing_settings(chosen, names)
 
 
 @dataclass(frozen=True)

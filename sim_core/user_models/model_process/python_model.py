@@ -213,10 +213,10 @@ class PythonModel:
             if task == "trial":
                 yield {"done": True, "trial": try_out(stepper, request["steps"])}
             elif task == "intervention":
-                from .trials.intervention import objection  # only this task needs it
+                from .trials.intervention import try_intervention  # only this task needs it
 
                 change = Intervention(**request["intervention"], folder=str(self.folder))
-                found = {"objection": objection(stepper, change, request["words"])}
+                found = try_intervention(stepper, change, request["words"])
                 yield {"done": True, "found": found}
             elif task == "sample":
                 yield sample_tables(stepper, request["steps"]) | {"done": True}

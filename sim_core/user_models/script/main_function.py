@@ -21,7 +21,6 @@ name wins, so the order of places matters.
 
 from __future__ import annotations
 
-import keyword
 import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -340,7 +339,10 @@ class MainFunction:
                 arguments.append("**" + as_literal(change["values"]))
             lines = [call_text(f"function_in({change['apply']!r}, start_folder)", *arguments)]
         else:
-            lines = [_assignment(path, value) for path, value in assignments(change["values"])]
+            lines = [
+                call_text("assign", "model", repr(path), as_literal(value))
+                for path, value in assignments(change["values"])
+            ]
         if lines:
             yield f"if step == {change['step']}:"
             yield from _indented(lines)
@@ -399,12 +401,6 @@ def _seeding(seeds: dict[str, int]) -> Lines:
     for name, seed in seeds.items():
         for line in SEEDING[name]:
             yield line.format(seed=seed, second=derived_seed(seed, "random"))
-
-
-def _assignment(path: str, value: object) -> str:
-    if path.isidentifier() and not keyword.iskeyword(path):
-        return f"model.{path} = {as_literal(value)}"
-    return f"assign(model, {path!r}, {as_literal(value)})"
 
 
 def _going_on(stop_when: str | None) -> str:

@@ -5,7 +5,7 @@ A signature does not tell everything, so the model is executed too:
 
 1. Before the runs, `first_steps.py` makes *the trial of the model*. A few steps show, for example,
    whether its attribute `running` says when it ends. `detection/detect.py` decides from what they show.
-2. `intervention.py` makes the model once, to see that it has what an intervention will change.
+2. `intervention.py` makes the model once, and tries the assignments of an intervention.
 3. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
 4. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs.
 

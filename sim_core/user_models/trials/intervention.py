@@ -1,24 +1,49 @@
-"""Refuse an intervention that cannot work, before any run starts."""
+"""Try an intervention before any run starts: refuse one that cannot work, and find its enums.
+
+The trial (`model_process/trials/intervention.py`) makes the model, which can be slow. So it happens once
+for each set of names, and not for each point. Only the values of enums are all tried, since a misspelt
+member would otherwise fail after the warm-up.
+
+Release 0.6.0 assigned the string `"open"` where the model expects `Rule.OPEN`, and its stored runs do
+not say what an attribute held. The trial does, so `with_enums` gives such runs new keys through a
+correction in the binding. All other runs with interventions keep their keys.
+"""
 
 from __future__ import annotations
 
 import logging
 import sys
 import time
+from collections.abc import Sequence
 from functools import partial
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
-from quorumlab.sim_core.user_models.intervention import SECTION, STEP
+from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
-from quorumlab.sim_core.user_models.model_process.calling.intervention import assignments
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
 
 LOG = logging.getLogger("quorumlab.experiment")
+ENUMS = "enums"
+OLD_ENUMS = (
+    "an earlier release began this experiment, and did not convert {keys} to an enum. Its stored runs "
+    "may be wrong. To simulate them again, use quorumlab run with another experiment.name"
+)
+
+
+class Tried(NamedTuple):
+    """What the trial of an intervention has shown. A path in neither list has an unknown type."""
+
+    objection: str | None = None
+    enums: Sequence[str] = ()
+    """The paths of the attributes that hold enums."""
+    others: Sequence[str] = ()
+    """The paths of those that hold something else."""
 
 
 def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
@@ -47,21 +72,78 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
         )
 
 
+def with_enums(settings: ExternalSettings, loaded: LoadedModel) -> ExternalSettings:
+    """Return settings whose binding has a correction if their intervention may set an enum."""
+    values = _assigned(settings)
+    if not values:
+        return settings
+    tried = _tried(settings, loaded, "binding")
+    unknown = [value for path, value in values.items() if path not in tried.others]
+    if not (tried.enums or any(isinstance(value, str | list | None) for value in unknown)):
+        return settings
+    binding = binding_of(settings)
+    binding = binding.model_copy(update={"corrections": (*binding.corrections, ENUMS)})
+    return settings.model_copy(update={"binding": binding})
+
+
 def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
-    """Make the model once for each set of names, and check that it has them or that its function takes them.
+    """Check that the model takes the assignments of its intervention, or that its function takes the values.
 
     Raises:
-        ConfigurationError: with the nearest name.
+        ConfigurationError: with the nearest name, or with the error of the assignment.
     """
-    request = prepared_request(settings, Replicate(1, 0), loaded)
-    if (change := request.get("intervention")) is None:
+    step = settings.intervention.get(STEP)
+    if not isinstance(step, int):
         return
-    if change["step"] >= settings.simulation.steps:
-        text = f"intervention.step={change['step']} is never reached in {settings.simulation.steps} steps"
-        warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
-        current_planning_cache().once("unreached intervention", warn)
-    names = [path for path, _ in assignments(change["values"])]
-    began, has_told = time.monotonic(), False
+    if step >= settings.simulation.steps:
+        _warn(f"intervention.step={step} is never reached in {settings.simulation.steps} steps")
+    values = _assigned(settings)
+    if not (values or settings.intervention.get(APPLY)):
+        return
+    tried = _tried(settings, loaded, "check")
+    if tried.enums:
+        tried = _tried(settings, loaded, "check", [values[path] for path in tried.enums])
+    if tried.objection:
+        raise ConfigurationError(loaded.checkout.as_original(tried.objection), subjects=(SECTION,))
+    if tried.enums and ENUMS not in binding_of(settings).corrections:
+        _warn(OLD_ENUMS.format(keys=", ".join(f"{SECTION}.{path}" for path in tried.enums)))
+
+
+def _assigned(settings: ExternalSettings) -> dict[str, Any]:
+    """Return the values that an intervention assigns, by their paths."""
+    if settings.intervention.get(APPLY):
+        return {}
+    return dict(assignments(values_of(settings.intervention)))
+
+
+def _warn(text: str) -> None:
+    warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+    current_planning_cache().once(text, warn)
+
+
+def _tried(
+    settings: ExternalSettings, loaded: LoadedModel, purpose: str, members: Sequence[Any] = ()
+) -> Tried:
+    """Return the trial of an intervention with these names, and with these values of its enums.
+
+    A trial that has passed serves all purposes. Any other is repeated for the check, because the
+    settings of a binding may lack parameters, or have values that no point has.
+    """
+    names = [path for path, _ in assignments(values_of(settings.intervention))]
+    function = settings.intervention.get(APPLY)
+    key = repr([SECTION, settings.program, settings.frozen, function, names, members])
+    if key in loaded.passed_interventions:
+        return Tried(*loaded.passed_interventions[key])
+    tried = current_planning_cache().once(f"{purpose} {key}", partial(_try, settings, loaded))
+    if tried is not None and tried.objection is None:
+        loaded.passed_interventions[key] = tried
+    return tried or Tried()
+
+
+def _try(settings: ExternalSettings, loaded: LoadedModel) -> Tried | None:
+    """Make the model and the intervention. Return None if the model fails."""
+    began = time.monotonic()
+    has_told = False
 
     def poll() -> None:
         nonlocal has_told
@@ -70,18 +152,16 @@ def expect_fitting(settings: ExternalSettings, loaded: LoadedModel) -> None:
             what = f"starting {name_of(settings.program)} once, to check the intervention"
             print(f"quorumlab: {what}", file=sys.stderr)
 
-    def objection() -> str | None:
-        words = loaded.description.get("words", [])
-        task = request | {"task": "intervention", "is_protected": True, "words": words}
-        try:
-            (response,) = loaded.ask(task, poll)
-        except ModelFailed as error:  # the runs check the names too, and say why they fail
-            LOG.info("the intervention is not checked ahead: %s", error)
-            return None
-        found: str | None = response["found"]["objection"]
-        return found and loaded.checkout.as_original(found)
-
-    key = content_hash([SECTION, settings.program, settings.frozen, change["apply"], names])
-    has_work = names or change["apply"]
-    if has_work and (problem := current_planning_cache().once(key, objection)):
-        raise ConfigurationError(problem, subjects=(SECTION,))
+    if settings.intervention[STEP] is None:  # another point, or a draw, may give it a step
+        section = settings.intervention | {STEP: settings.simulation.steps}
+        settings = settings.model_copy(update={SECTION: section})
+    request = prepared_request(settings, Replicate(1, 0), loaded)
+    words = loaded.description.get("words", [])
+    try:
+        response = loaded.answer(
+            request | {"task": "intervention", "is_protected": True, "words": words}, poll
+        )
+    except ModelFailed as error:  # the runs check the names too, and say why they fail
+        LOG.info("the intervention is not checked ahead: %s", error)
+        return None
+    return Tried(**response["found"])

@@ -43,12 +43,39 @@ def scenarios(text):
         ),
         ("name,policy,contact_rate|a,none,10|b,masks,12|Source: a guess", "Source: a guess"),
         ("policy,contact_rate,share|none,10,50 %|masks,12,50 %", "50 % is read as 0.5"),
+        ("name,policy,contact_rate|a,none,10|b,masks,12|Total,,22", "total or remark: data row 3"),
+        ("policy,contact_rate,share|none,10,50 %|masks,12,50 %|TOTAL:,22,100 %", "TOTAL:"),
+        ("policy;contact_rate;share|none;10;0,5|masks;12;0,5|Summe;22;0,5", "Summe"),
+        ("name,policy,contact_rate|a,none,10|b,masks,12|Total (2 plans),-,22", "Total (2 plans)"),
+        ("name,policy,contact_rate|a,none,10|b,masks,12|Total", "data row 3"),
+        ("policy,contact_rate|none,10|masks,12|Total,22|Sum,44", "4 ('Sum')"),
+        ("```|,name,policy,contact_rate|,a,none,10|,b,masks,12|```", "named by the column name"),
+        (",plan,policy,contact_rate|,a,none,10|,b,masks,12", "named by the column plan"),
+        ("id,policy,contact_rate|1,none,10|2,masks,12|Mean,,11|SD,,1.41|Max,,12", "5 ('Max')"),
+        ("policy,contact_rate|none,10|Subtotal,10|masks,12|Subtotal,12|Total,22", "2 ('Subtotal')"),
     ],
 )
 def test_scenarios_are_read_alike(text, said):
     values, reading = scenarios(text)
     assert values == [("none", 10, 0.5), ("masks", 12, 0.5)]
     assert said in reading
+
+
+@pytest.mark.parametrize(
+    ("last", "values", "is_doubted"),
+    [
+        ("total,,30", ("none", 30), False),
+        ("total,closing,22", ("closing", 22), True),
+        ("average,,11", ("none", 11), True),
+        ("total lockdown,,22", ("none", 22), True),
+        ("std", ("none", 10), False),
+        ("max,,40", ("none", 40), False),
+    ],
+)
+def test_scenario_may_have_the_name_of_a_statistic(last, values, is_doubted):
+    found, reading = scenarios(f"name,policy,contact_rate|low,,10|high,,12|{last}")
+    assert [row[:2] for row in found] == [("none", 10), ("none", 12), values]
+    assert ("may summarise other rows" in reading) == is_doubted
 
 
 @pytest.mark.parametrize(
@@ -71,6 +98,7 @@ def test_scenarios_with_two_readings_are_refused(text, message):
         "draw,Share|1,0.1|2,0.3|3,0.1|4,0.3|5,0.1|6,0.3|Variance,0.01|97.5%,0.3",
         "# one chain|draw,share|1,0.1|2,0.3|#|# done after 3 s",
         "draw,share|1,0.1|2,0.3|Source: a sampler",
+        "policy,share|none,0.1|masks,0.3|Total,0.4",
     ],
 )
 def test_summaries_and_comments_are_no_draws(text):

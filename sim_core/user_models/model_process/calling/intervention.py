@@ -7,15 +7,23 @@ A run must give what this loop gives:
             model.tax = tax              # or, with `apply`: lockdown(model, **values)
         model.step()
 
+Values arrive as JSON, which has no enums. So `assign` gives an attribute that holds an enum the member
+that the value names, as `arguments.converted` does for a parameter: `intervention.rule=open` means
+`model.rule = Rule.OPEN`. The string would make `rule is Rule.OPEN` false without any error. Mesa's
+`Scenario` rejects assignments while its model runs, so `assign` goes around its `__setattr__`.
+
 The script of a run gets copies of `assign` and `function_in`, so these need only the standard library.
 """
 
 from __future__ import annotations
 
+import enum
 import importlib
 import os
 import random
 import sys
+import types
+import typing
 from collections.abc import Iterator, Mapping
 from functools import reduce
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -129,7 +137,9 @@ def _is_same(old: Any, new: Any) -> bool:
 def key_in(holder: Any, name: str) -> Any:
     """Return the key or index that a name stands for in a dictionary or a list, or else None."""
     if isinstance(holder, Mapping):
-        return next((key for key in holder if str(key) == name), None)
+        keys = [key for key in holder if str(key) == name]
+        keys += [key for key in holder if isinstance(key, enum.Enum) and key.name == name]
+        return keys[0] if keys else None
     return int(name) if name.isdecimal() else None
 
 
@@ -141,15 +151,73 @@ def member_of(holder: Any, name: str) -> Any:
 
 def assign(model: Any, path: str, value: Any) -> None:
     """Set an attribute such as `bank.rate`. Its parts may also be keys or indices."""
-    *above, name = path.split(".")
-    holder = model
-    for part in above:
-        holder = member_of(holder, part)
+    holder, name = place_of(model, path)
+    kind = enum_of(holder, name)
+    if kind is not None:
+        value = as_members(value, kind, member_of(holder, name))
     key = key_in(holder, name)
-    if key is None:
-        setattr(holder, name, value)
-    else:
+    bases = [(base.__module__.split(".")[0], base.__name__) for base in type(holder).__mro__]
+    if key is not None:
         holder[key] = value
+    elif ("mesa", "Scenario") in bases:
+        object.__setattr__(holder, name, value)
+    else:
+        setattr(holder, name, value)
+
+
+def place_of(model: Any, path: str) -> tuple[Any, str]:
+    """Return the object that has the last name of a dotted path, and that name."""
+    *above, name = path.split(".")
+    return reduce(member_of, above, model), name
+
+
+def enum_of(holder: Any, name: str) -> Any:
+    """Return the enum whose members an attribute holds, or None. If it is empty, its annotation decides."""
+    present = member_of(holder, name)
+    # AgentPy's lists return the attributes of all their agents as an `AttrIter`.
+    is_many = (
+        isinstance(present, (list, tuple, set, frozenset)) or type(present).__name__ == "AttrIter"
+    )
+    items = present if is_many else [present]
+    kinds = {type(item) for item in items if item is not None} or annotated_classes(holder, name)
+    kind = kinds.pop() if len(kinds) == 1 else None
+    return kind if isinstance(kind, enum.EnumMeta) else None
+
+
+def annotated_classes(holder: Any, name: str) -> set[Any]:
+    """Return the classes in the annotation of an attribute, or of the constructor's parameter of that name."""
+    for base in type(holder).__mro__:
+        for owner in (base, vars(base).get("__init__")):
+            try:
+                hint = getattr(owner, "__annotations__", {}).get(name)
+                if isinstance(hint, str):  # Python 3.9 cannot evaluate `| None`
+                    hint = hint.removesuffix(" | None")
+                names = getattr(sys.modules.get(base.__module__), "__dict__", {})
+                only = types.SimpleNamespace(__annotations__={name: hint})
+                hints = [typing.get_type_hints(only, names)[name]]
+            except (NameError, TypeError, SyntaxError, AttributeError):
+                continue  # a name for type checkers, or prose
+            while any(map(typing.get_args, hints)):
+                hints = [part for each in hints for part in typing.get_args(each) or [each]]
+            found = {each for each in hints if each not in (type(None), ...)}
+            if found:
+                return found
+    return set()
+
+
+def as_members(value: Any, kind: Any, present: Any) -> Any:
+    """Return the member of an enum that has this name or value. A list gives a collection like `present`."""
+    if value is None:
+        return None
+    if isinstance(value, list) and not isinstance(present, kind):
+        members = [as_members(item, kind, None) for item in value]
+        return type(present)(members) if type(present) in (tuple, set, frozenset) else members
+    if isinstance(value, str) and value in kind.__members__:
+        return kind[value]
+    try:
+        return kind(tuple(value) if isinstance(value, list) else value)
+    except ValueError as error:
+        raise ValueError(f"{error}. Choose from {', '.join(kind.__members__)}") from None
 
 
 def function_in(place: str, folder: str) -> Any:

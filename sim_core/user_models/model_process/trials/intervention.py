@@ -1,10 +1,22 @@
-"""Find out, before any run starts, whether an intervention fits the model."""
+"""Find out, before any run starts, whether an intervention fits the model.
+
+Many things can reject an assignment: a property without a setter, a frozen data class, a tuple, a
+validator. No list of them is complete, so the trial makes the assignment, on a model that is then
+thrown away. For example, `intervention.rules.tax=0.1` on a frozen data class ends with
+
+    intervention.rules.tax cannot be set: FrozenInstanceError: cannot assign to field 'tax'
+
+The trial begins at step 0, and the model may be ready only later: a step may create the attribute, or a
+setter may need the results of earlier steps. In these two cases the model is stepped for a while. If
+that settles nothing, the runs find out.
+"""
 
 from __future__ import annotations
 
 import difflib
 import inspect
 import time
+import traceback
 from collections.abc import Collection
 from itertools import islice
 from typing import Any
@@ -12,12 +24,16 @@ from typing import Any
 from ..calling.intervention import (
     Intervention,
     NoSuchAttribute,
+    assign,
     assignments,
+    enum_of,
     function_in,
+    member_of,
+    place_of,
     value_at,
 )
 from ..calling.stepping import Stepper
-from ..protocol import format_error
+from ..protocol import Unusable, Values, format_error, is_own_file
 from ..reading.attributes import optional
 
 SECONDS, SECONDS_IF_NAMED = 0.5, 10.0
@@ -26,33 +42,70 @@ OF_AGENTS = (
     "intervention.{path}: `{name}` belongs to the agents, not to the model. To change it, write a "
     "function that loops over them, and name it: intervention.apply=FILE.py:FUNCTION"
 )
-READ_ONLY = (
-    "intervention.{path} is {what}, which cannot be set. Set what it is computed from, or use "
+CANNOT_BE_SET = (
+    "intervention.{path} cannot be set: {reason}. For a change that is more than an assignment, use "
     "intervention.apply=FILE.py:FUNCTION"
 )
 
 
-def objection(stepper: Stepper, change: Intervention, words: Collection[str]) -> str | None:
-    """Return why an intervention cannot work, or None. `words` are the names in the model's code."""
+def try_intervention(stepper: Stepper, change: Intervention, words: Collection[str]) -> Values:
+    """Return the fields of quorumlab's `Tried`. `words` are the names in the model's code."""
     if change.apply is not None:
-        return _to_function(change)
+        return {"objection": _to_function(change), "enums": [], "others": []}
+    found: Values = {"objection": None, "enums": [], "others": []}
     began = time.monotonic()
-    for path, _ in assignments(change.values):
-        while (missing := _missing(stepper.model, path)) is not None:
-            if missing.holder is stepper.model and _agents_have(stepper.model, missing.name):
-                return OF_AGENTS.format(path=path, name=missing.name)
-            if stepper.length >= change.step:
-                return str(missing)
-            is_named = missing.name in words
-            limit = SECONDS_IF_NAMED if is_named else SECONDS
-            if not stepper.running or time.monotonic() - began > limit:
-                if is_named:  # a later step may make it. If none does, the run fails and says so
-                    break
-                return str(missing)
-            stepper.step()  # many models make an attribute in their first step
-        if missing is None and (what := _why_not_settable(stepper.model, path)):
-            return READ_ONLY.format(path=path, what=what)
+    for path, value in assignments(change.values):
+        objection = _wait_for(stepper, path, change.step, words, began)
+        if objection is None and _missing(stepper.model, path) is None:
+            if enum_of(*place_of(stepper.model, path)) is not None:
+                found["enums"].append(path)
+            elif value_at(stepper.model, path) is not None:
+                found["others"].append(path)
+            objection = _to_assignment(stepper, path, value, change.step, began)
+        found["objection"] = found["objection"] or objection
+    return found
+
+
+def _wait_for(
+    stepper: Stepper, path: str, step: int, words: Collection[str], began: float
+) -> str | None:
+    """Step the model until it has an attribute. Return an objection if it will not have it in time."""
+    while (missing := _missing(stepper.model, path)) is not None:
+        if missing.holder is stepper.model and _agents_have(stepper.model, missing.name):
+            return OF_AGENTS.format(path=path, name=missing.name)
+        if stepper.length >= step:
+            return str(missing)
+        is_named = missing.name in words
+        limit = SECONDS_IF_NAMED if is_named else SECONDS
+        if not stepper.running or time.monotonic() - began > limit:
+            # A later step may make it. If none does, the run fails and says so.
+            return None if is_named else str(missing)
+        stepper.step()  # many models make an attribute in their first step
     return None
+
+
+def _to_assignment(stepper: Stepper, path: str, value: Any, step: int, began: float) -> str | None:
+    """Make an assignment, and return why it has failed."""
+    present = member_of(*place_of(stepper.model, path))
+    if inspect.ismethod(present):  # Python would accept it, and the model could no longer call it
+        return CANNOT_BE_SET.format(path=path, reason="it is a method")
+    while True:
+        try:
+            # None stands in for the values of a factor, and a setter may reject it.
+            assign(stepper.model, path, present if value is None else value)
+        except Unusable:  # the trial's guard has stopped a setter
+            raise
+        except Exception as error:  # noqa: BLE001 - the user's setter can fail in any way
+            frames = traceback.extract_tb(error.__traceback__)
+            is_of_model = any(is_own_file(frame.filename) for frame in frames)
+            if stepper.length >= step or not is_of_model:
+                reason = format_error(error).partition("\n")[0].rstrip(".")
+                return CANNOT_BE_SET.format(path=path, reason=reason)
+        else:
+            return None
+        if not stepper.running or time.monotonic() - began > SECONDS_IF_NAMED:
+            return None
+        stepper.step()
 
 
 def _missing(model: Any, path: str) -> NoSuchAttribute | None:
@@ -67,15 +120,6 @@ def _agents_have(model: Any, name: str) -> bool:
     agents = optional(model, "agents", ())
     some = islice(agents, 100) if hasattr(agents, "__len__") else ()
     return any(name in getattr(agent, "__dict__", ()) for agent in some)
-
-
-def _why_not_settable(model: Any, path: str) -> str | None:
-    above, _, name = path.rpartition(".")
-    holder = value_at(model, above) if above else model
-    member = inspect.getattr_static(type(holder), name, None)
-    if isinstance(member, property) and member.fset is None:
-        return "a property without a setter"
-    return "a method" if inspect.ismethod(value_at(model, path)) else None
 
 
 def _to_function(change: Intervention) -> str | None:

@@ -1,0 +1,96 @@
+"""Leave out an intervention that a model's file only offers.
+
+A form can set only the names that the model's file in `conf/model` declares, so that file has lines
+such as
+
+    intervention: {step: 5, tax: 0}
+
+If they acted by themselves, every run would lose its tax at step 5, also in a sweep of
+`parameters.tax`. So they are only defaults, which take effect when something else sets a key of the
+section: an override (from the command, a study's point, a form or Python), another file, a factor, or a
+column of a table. A key counts as set, too, if its interpolation follows a key that is set.
+
+    model=market parameters.tax=0.1,0.2     no intervention, and the run keys of the plain model
+    model=market intervention.tax=0,0.1     tax is set at step 5
+    model=market intervention.step=10       tax is set to 0 at step 10
+
+The section acts as a whole, because its values may describe one policy together, and because a form
+shows them all. `load_values` (`values.py`) decides for each point, so a study's baseline stays without an
+intervention. Stored settings have only the sections that act, and are never judged again.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any
+
+from quorumlab.flows.config.derived_values import texts_in
+from quorumlab.flows.config.hydra_config import unresolved
+from quorumlab.flows.config.sweeps import key_of
+from quorumlab.flows.config.tables import keys_set_by_tables
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.runs.derived import following, overlap
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.user_models.intervention import SECTION, STEP, factors_in, note_functions
+from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
+
+Values = dict[str, Any]
+
+
+def without_offer(
+    values: Values, config_name: str, overrides: Sequence[str], complete: Callable[[Values], Values]
+) -> Values:
+    """Return composed values without their intervention, if only the model's file has it.
+
+    `complete` adds the model's parameters, which are needed to tell what the columns of a table set.
+    """
+    section = values.get(SECTION)
+    if values["model"] != "external" or not isinstance(section, dict):
+        return values
+    if section.get(STEP) is None:  # it cannot act, or has a mistake that the schema reports
+        return values
+    composition = unresolved(config_name, overrides)
+    keys = {key_of(word).lstrip("~") for word in overrides}
+    keys.update(key for _, key, _ in factors_in(values))
+    for file in composition.files:
+        if not file.config_name.startswith("model/"):
+            keys.update(file.values)
+    if _has_table(values):
+        tables = repr([values["program"], values["design"], values["uncertainty"]])
+        find = partial(_keys_of_tables, values, complete)
+        keys.update(current_planning_cache().once(f"keys of {tables}", find))
+    keys.discard("")  # that of an empty file
+    if overlap([*keys, *following(texts_in(composition.values), keys)], [SECTION]):
+        return values
+    note_functions([section.get(APPLY)])  # points with and without the function share one version
+    _offered_steps().append(section[STEP])
+    return {key: value for key, value in values.items() if key != SECTION}
+
+
+def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) -> None:
+    """Tell the user if no point uses the offered intervention, since its file may be meant to act."""
+    steps = _offered_steps()
+    is_used = getattr(config, SECTION, None) or any(point.settings.get(SECTION) for point in points)
+    if steps and not is_used:
+        text = f"the intervention in the model's file is not applied. To apply it, set {SECTION}.{STEP}={steps[0]}"
+        print(f"quorumlab: {text}", file=sys.stderr)
+
+
+def _offered_steps() -> list[object]:
+    """Return the steps of the interventions that were left out of the experiment being composed."""
+    return current_planning_cache().once("steps of offered interventions", list)
+
+
+def _has_table(values: Values) -> bool:
+    design = values.get("design") or {}
+    uncertainty = values.get("uncertainty") or {}
+    return design.get("kind") == "table" or uncertainty.get("table") is not None
+
+
+def _keys_of_tables(values: Values, complete: Callable[[Values], Values]) -> list[str]:
+    config = experiment_config(complete(values))
+    return keys_set_by_tables(config, current_planning_cache().workspace or config.workspace)
