@@ -100,7 +100,8 @@ def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tu
         return f"{claim.shape}{slightly} near {name} {factor.text(claim.turn)}", aside
     if claim.turn is not None and claim.where and not claim.is_only_there:
         aside = f"{values[1]}, against {at[0]}" if values else ""
-        return f"is highest with {name} {factor.text(claim.turn)}", aside
+        highest = "is highest or nearly so" if claim.has_close_rival else "is highest"
+        return f"{highest} with {name} {factor.text(claim.turn)}", aside
     verb = _without_direction(factor, has_waves=claim.has_waves)
     return f"{verb}{slightly} with {name}", "from {} to {}".format(*at) if at else ""
 

@@ -105,6 +105,14 @@ def is_turn(curve: Curve, shape: Shape, level: Any) -> bool:
     return bool(abs(gap.values[0]) <= room + ROUNDING)
 
 
+def is_highest(curve: Curve, level: Any) -> bool:
+    """Return whether no value has a higher mean in the table, however small the difference."""
+    means = curve.means.values
+    return level in curve.levels and bool(
+        means[curve.levels.index(level)] >= means.max() - ROUNDING
+    )
+
+
 def confirms(curve: Curve, kind: Kind) -> bool:
     """Return whether a slice shows a shape by itself, if not as surely as a finding must."""
     values, at = curve.judged.values, np.eye(len(curve.levels))

@@ -60,6 +60,8 @@ class CurveClaim:
     """The value at which the curve peaks or dips. For a factor of texts, the value with the highest
     mean.
     """
+    has_close_rival: bool = False
+    """Whether another value has a higher mean than `turn` in some slice, though not clearly so."""
     landmarks: tuple[Mean, ...] = ()
     """The means to quote: the ends and any turn, or else the lowest and the highest."""
     stretches: tuple[Stretch, ...] = ()

@@ -36,6 +36,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.curve_checks import (
     best_level,
     confirms,
     contradicts,
+    is_highest,
     is_steady,
     is_turn,
     is_within,
@@ -308,6 +309,12 @@ class _Describer:
             and self._factor.is_number
             and has_waves(curve.judged.values),
         )
+        if shape == Shape.DIFFERS and turn is not None:
+            # Slices whose best values cannot be told apart are joined, so that noise is not told as
+            # an interaction. The words must then allow for what the table shows.
+            named = self._within(self._partners, curve.cells)
+            is_always_highest = all(is_highest(each, turn) for each in (curve, *named, *parts))
+            claim = replace(claim, has_close_rival=not is_always_highest)
         if shape in MONOTONE_SHAPES:
             stretches = stretches_of(curve)
             if others:

@@ -185,6 +185,20 @@ def test_awkward_sweep_gets_a_true_sentence(runs, words):
     assert words in said(runs)
 
 
+@pytest.mark.parametrize(
+    ("rival", "words"), [(6.6, "is highest with"), (7.02, "is highest or nearly so with")]
+)
+def test_policy_is_called_highest_only_where_no_other_has_a_higher_mean(rival, words):
+    means = {"u": [6.79, 6.79, 6.79, 5], "v": [3, 3, rival, 3], "w": [0, 0, 0, 7], "x": [-5] * 4}
+    rng = np.random.default_rng(1)
+    noise = {(a, b): rng.permutation([-0.5, -0.25, 0, 0.25, 0.5]) for a in means for b in "pqrs"}
+
+    def model(k, a, b):
+        return means[a]["pqrs".index(b)] + noise[a, b][k]
+
+    assert f"{words} a u where b is p, q or r" in said(runs_of(model, grid(a="uvwx", b="pqrs")))
+
+
 def test_setting_that_one_choice_lacks():
     points = [{"liars": "none"}, *grid(liars=["shy", "bold"], share=[1, 2, 3])]
     runs = noisy(lambda liars, share=0: share * (2 if liars == "bold" else 1), points)
