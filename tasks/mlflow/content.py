@@ -42,7 +42,7 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
-from quorumlab.tasks.mlflow.names import OWN, RESULT, STARTED, first_result, settings_of
+from quorumlab.tasks.mlflow.names import HASH, OWN, RESULT, STARTED, first_result, settings_of
 from quorumlab.tasks.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -206,7 +206,11 @@ def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str
     if not re.fullmatch(rf"{re.escape(title)}-[0-9a-f]{{8}}", experiment.name):
         return experiment.name
     same = _common(params)
-    swept = ", ".join(key.removeprefix(OWN) for key in params[0] if key not in same)
+    swept = ", ".join(
+        key.removeprefix(OWN)
+        for key in params[0]
+        if key not in same and not HASH.fullmatch(params[0][key])
+    )
     began = time.strftime("%b %d %H:%M", time.localtime(experiment.created_at))
     return " ".join(filter(None, [began, shortened(swept), f"({experiment.name})"]))
 

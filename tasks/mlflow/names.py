@@ -3,10 +3,12 @@
 - Its scatter plot takes the first parameter and the first metric in the order of the alphabet.
 - Its parallel coordinates take the parameters that differ, and the first metric that all runs have.
 
-So a point's parameters are only the settings that a user has chosen. Hashes and quorumlab's own
-bookkeeping, such as `code` and `model`, would come before `parameters.speed`, and become tags.
+The page opens on the parallel coordinates, so settings that are the same for all points do no harm there.
+A point therefore has all its settings as parameters, also unset ones and hashes, because scripts read
+`params.code` or `params.collect.file`. The price is that the scatter plot begins with such a setting.
+Hashes and quorumlab's own bookkeeping are tags too, such as `quorumlab.code`, which scripts read as well.
 
-Metrics cannot be left out in this way, because scripts search for `cpu_seconds` and `live/finished`.
+No metric can be left out either, because scripts search for `cpu_seconds` and `live/finished`.
 So the model's first result is logged once more, as `Result/wait`, which sorts before those. The
 experiment's own run has it too, since MLflow compares a parent along with its children.
 
@@ -65,12 +67,10 @@ def _sorted_out(values: Mapping[str, Any], keys: Mapping[str, str], run: RunReco
     found = Settings({}, {})
     for name, value in sorted(values.items(), key=lambda pair: not pair[0].startswith(OWN)):
         text = value if isinstance(value, str) else json.dumps(value)
-        if name.startswith(OWN):  # there, None is a value, and a hash may be one
-            found.params[keys[name]] = text
-        elif HASH.fullmatch(text) or name.partition(".")[0] in noted:
+        found.params[keys[name]] = text
+        is_noted = HASH.fullmatch(text) or name.partition(".")[0] in noted
+        if is_noted and not name.startswith(OWN):  # a parameter's value may look like a hash
             found.tags[TAG + keys[name]] = text
-        elif text not in UNSET or name in run.point:
-            found.params[keys[name]] = text
     return found
 
 

@@ -19,6 +19,11 @@ from tests.support.commands.inline import call, own_environment
 MODEL = "def shop(speed=1, limit=5, seed=0): return {'speed': speed, 'wait': 10 / speed + seed % 2}"
 QUICK = ("executor=inline", "output.plots=false", "validation=off", "check_seed=false")
 PARENT = "mlflow.parentRunId"
+PARAMETERS_OF_0_5 = {
+    *("code", "model", "program", "seed", "seed_parameter", "seed_type", "seeding", "steps"),
+    *("collect.attributes", "collect.file", "collect.names", "simulation.steps"),
+}
+"""What release 0.5.0 has logged for such a model, besides its own parameters."""
 
 
 def sweep(folder, *overrides, seeds=(1, 2), **options):
@@ -70,12 +75,17 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     assert {run.info.user_id for run in (whole, *points)} == {getpass.getuser()}
     assert {point.data.params["parameters.limit"] for point in points} == {"null", "3"}
     for run in (whole, *points):
-        others = {k: v for k, v in run.data.params.items() if k != "parameters.limit"}
-        assert not any(re.fullmatch(r"null|\[\]|[0-9a-f]{64}", value) for value in others.values())
+        assert run.data.params.keys() >= PARAMETERS_OF_0_5
+        for key in ("code", "model", "seeding"):
+            assert run.data.params[key] == run.data.tags[f"quorumlab.{key}"]
         assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Result/wait"
         assert len(run.data.tags["quorumlab.code"]) == 64
         assert run.info.run_id in whole.data.tags["mlflow.note.content"] or run is whole
-    assert {min(point.data.params) for point in points} == {"parameters.limit"}
+    # The page opens on the parallel coordinates, which take the parameters that differ.
+    differing = {
+        k for point in points for k, _ in point.data.params.items() - whole.data.params.items()
+    }
+    assert differing == {"parameters.limit", "parameters.speed"}
     assert {point.data.metrics["Result/wait"] for point in points} == {10.5, 5.5}
     assert whole.data.metrics["Result/wait"] == 8
 
@@ -177,7 +187,6 @@ def test_compare_reads_the_points_of_several_sweeps_as_runs(folder, store):
         [store.get_experiment_by_name("q").experiment_id], "params.seed = '1'"
     ):
         params = {k: v for k, v in run.data.params.items() if k != "started"}
-        params |= {k: run.data.tags[f"quorumlab.{k}"] for k in ("code", "model", "seeding")}
         old = store.create_run(
             run.info.experiment_id, tags={"quorumlab.kind": run.data.tags["quorumlab.kind"]}
         )

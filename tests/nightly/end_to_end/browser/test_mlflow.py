@@ -84,12 +84,12 @@ def test_points_of_one_sweep_and_of_two_are_compared(
 
 
 def expect_comparison(page: Page, n_runs: int, *more: str) -> None:
-    """Check that both plots open on a swept parameter and the result."""
+    """Check that both plots open on the result, and the parallel coordinates on the swept parameters."""
     expect(page.get_by_role("heading", name=f"Comparing {n_runs} Runs")).to_be_visible()
     for tab, names in (
         ("Scatter Plot", ()),
-        ("Parallel Coordinates Plot", ("parameters.traders", *more)),
+        ("Parallel Coordinates Plot", ("parameters.spending", "parameters.traders", *more)),
     ):
         page.get_by_role("tab", name=tab).click()
-        for name in ("parameters.spending", "Result/poor", *names):
+        for name in ("Result/poor", *names):
             expect(page.locator("svg:visible").get_by_text(name, exact=True).first).to_be_visible()
