@@ -51,7 +51,7 @@ What cannot be saved
 Obstacles are open files, Python's generators, and whatever else pickle refuses. So are things that
 pickle accepts, but whose copy would behave differently: a set that would change its order, or keys
 that come from `id()` (`containers`), a lock in use (`idle_objects`), a filled `functools.cache`
-(`global_state`), and for a run with an intervention, a library's variable (`library_state`). A
+(`global_state`), a default factory that cannot be assigned (`class_fields`), and for a run with an intervention, a library's variable (`library_state`). A
 state of more than 1 GiB after compression is one too (`state_file`).
 
 The run then goes on to its end and tries no further snapshot. Its earlier checkpoints stay valid. A
@@ -82,7 +82,8 @@ How a run is restored and checked
    starts the run over from step 0, with a warning that says why.
 
 The check cannot see lost state that has no effect in those steps, such as a counter inside a
-library that matters only later.
+library that matters only later. So a warm-up that other runs share is also compared with a run from
+step 0 (`tasks/execution/followers.py`).
 
 In this package, steps are counted from 1, so "after step 50" means that 50 steps are done. The ledger
 numbers the same steps from 0 to 49.
@@ -91,6 +92,7 @@ For example, with `checkpoint.every=50` the snapshot is taken after step 47, and
 after step 50 with the evidence of steps 48, 49 and 50. The command is killed in step 70. The next
 command restores step 47, repeats three steps, finds the same evidence, and goes on at step 51.
 
-The checkpoints of earlier releases must still load. Their pickles name modules, classes, functions
+The checkpoints of earlier releases must still load, unless they have lost state (`earlier_format`).
+Their pickles name modules, classes, functions
 and attributes of this package: read `pickling` before you rename one.
 """

@@ -8,7 +8,7 @@ import has left there, and not what the steps have made of it:
 
 `variables` collects such values by their *route*, here `("wolves", "Wolf", "born")`. It takes the
 variables of the model's own modules and classes, and the defaults, attributes and enclosed
-variables of their functions. Of libraries, it takes only Mesa's counters, which number agents and
+variables of their functions, also of generated ones (`class_fields`). Of libraries, it takes only Mesa's counters, which number agents and
 events.
 
 The values go into the same pickle as the model. So a list that both the model and a module refer to
@@ -28,6 +28,7 @@ from collections.abc import Collection, Iterator
 from typing import Any
 
 from ..protocol import STDLIB, is_own_file
+from .class_fields import defaults_of
 from .obstacles import Obstacle
 
 Route = tuple[Any, ...]
@@ -44,6 +45,26 @@ def variables(own: Collection[str]) -> dict[Route, Any]:
     for name in sorted(own):
         if not _is_of_quorumlab(name):
             found.update(_members((name,), sys.modules[name]))
+    return found | class_defaults(own)
+
+
+def class_defaults(own: Collection[str]) -> dict[Route, Any]:
+    """Return the variables of the generated constructors of the model's classes.
+
+    Raises:
+        Obstacle: a default factory has state that cannot be restored.
+    """
+    found = {}
+    owners: list[tuple[Route, Any]] = [
+        ((name,), sys.modules[name]) for name in sorted(own) if not _is_of_quorumlab(name)
+    ]
+    for route, owner in owners:  # the list grows by the classes, which may have inner classes
+        for name, value in list(vars(owner).items()):
+            here = (*route, name)
+            if isinstance(value, type) and _is_defined_at(here, value):
+                owners.append((here, value))
+                for steps, default in defaults_of(value, path_of(here)):
+                    found[(*here, *steps)] = default
     return found
 
 
@@ -73,6 +94,8 @@ def set_variables(values: dict[Route, Any]) -> None:
 
 
 def _member(owner: Any, name: str) -> Any:
+    if isinstance(owner, dict):
+        return owner[name]
     return vars(owner)[name] if isinstance(owner, type) else getattr(owner, name)
 
 
@@ -81,7 +104,13 @@ def _members(route: Route, owner: Any) -> Iterator[tuple[Route, Any]]:
     for name, value in list(vars(owner).items()):
         here = (*route, name)
         if isinstance(value, (classmethod, staticmethod)):
-            yield from _of_function((*here, "__func__"), value.__func__)
+            if _is_bound(value.__func__):  # such as staticmethod(itertools.count().__next__)
+                yield here, value
+            else:
+                yield from _of_function((*here, "__func__"), value.__func__)
+        elif isinstance(value, property):
+            for accessor in ("fget", "fset", "fdel"):
+                yield from _of_function((*here, accessor), getattr(value, accessor))
         elif _is_defined_at(here, value):
             if not isinstance(value, type):
                 yield from _of_function(here, value)
@@ -89,6 +118,11 @@ def _members(route: Route, owner: Any) -> Iterator[tuple[Route, Any]]:
                 yield from _members(here, value)
         elif not _is_machinery(name, value):
             yield here, value
+
+
+def _is_bound(function: Any) -> bool:
+    owner = getattr(function, "__self__", None)
+    return owner is not None and not isinstance(owner, (type, types.ModuleType))
 
 
 def _is_defined_at(route: Route, value: Any) -> bool:

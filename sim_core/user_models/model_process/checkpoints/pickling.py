@@ -8,6 +8,7 @@ therefore has its own ways to save these things:
   changes results.
 - Weak references, views of arrays and dicts, closed files and free locks (`idle_objects`), and
   indexes of Rtree (`spatial_index`).
+- Data frames that share memory until one of them is written to (`data_frames`).
 - Objects of which a process has only one, such as the generator behind `random.random`. They are
   saved by name.
 - *Plain* objects: those of Mesa and of the model that are no more than their attributes.
@@ -47,7 +48,7 @@ from pathlib import PosixPath, PurePosixPath
 from typing import Any
 
 from ..protocol import PACKAGE_FOLDER
-from . import idle_objects
+from . import data_frames, idle_objects
 from .containers import expect_restorable
 from .obstacles import Obstacle, attributes_of, refused
 from .spatial_index import SavedIndexes
@@ -91,18 +92,23 @@ def dump(
         file.write(_bytes_of(array))
 
 
-def load(file: Any) -> Any:
-    """Return the value that `dump` has written to a buffered file. This executes code from it."""
-    return _Unpickler(file).load()[0]
+def load(file: Any, on_module: Callable[[str], None] = lambda _: None) -> Any:
+    """Return the value that `dump` has written to a buffered file. This executes code from it.
+
+    `on_module` is called with the name of each module from which the pickle takes a class or function.
+    """
+    return _Unpickler(file, on_module).load()[0]
 
 
 class _Unpickler(pickle.Unpickler):
-    def __init__(self, file: Any) -> None:
+    def __init__(self, file: Any, on_module: Callable[[str], None]) -> None:
         super().__init__(file)
         self._file = file
+        self._on_module = on_module
 
     def find_class(self, module: str, name: str) -> Any:
         found = super().find_class(_todays_name(module), name)
+        self._on_module(module)
         # A module is saved as a call with its name, which may be an earlier release's too.
         if found is importlib.import_module:
             return lambda saved, *more: found(_todays_name(saved), *more)
@@ -145,7 +151,7 @@ class _Pickler(pickle.Pickler):
         """The attributes of the model's own objects."""
         self.indexes = SavedIndexes()
         self._own, self._has_threads = own_modules, has_threads
-        self._shared = {id(value): name for name, value in _shared_objects().items()}
+        self._shared = {id(value): name for name, value in shared_objects().items()}
         self._unfilled: list[Any] = []
 
     def dump_all(self, value: Any) -> None:
@@ -175,7 +181,9 @@ class _Pickler(pickle.Pickler):
             return _blank, (kind,)
         if kind.__name__ == "ndarray":
             return _reduce_view(value) or self._reduce_array(value)
-        return REDUCERS[kind](value) if kind in REDUCERS else self._reduce_resource(value)
+        if kind in REDUCERS:
+            return REDUCERS[kind](value)
+        return data_frames.reduce_part_of_pandas(value) or self._reduce_resource(value)
 
     def _reduce_array(self, array: Any) -> Any:
         is_raw = type(array).__module__ == "numpy" and array.nbytes >= MIN_RAW_BYTES
@@ -263,7 +271,7 @@ def _set_attributes(value: Any, attributes: tuple[Any, dict[int, Any]]) -> None:
         _slots(kind)[index].__set__(value, content)
 
 
-def _shared_objects() -> dict[str, Any]:
+def shared_objects() -> dict[str, Any]:
     """Return the objects of which a process has one, and the types that pickle cannot name."""
     shared = {"random": random.random.__self__, "stdout": sys.stdout, "stderr": sys.stderr}  # type: ignore[attr-defined]
     if "numpy.random" in sys.modules:
@@ -275,7 +283,7 @@ def _shared_objects() -> dict[str, Any]:
 def _shared_object(name: str) -> Any:
     if name == "numpy.random":
         importlib.import_module(name)
-    return _shared_objects()[name]
+    return shared_objects()[name]
 
 
 def _is_importable(value: Any) -> bool:

@@ -54,6 +54,7 @@ from ..reading.collections_log import DATA, lacks_earlier_values
 from ..reading.collectors import collectors_of
 from . import global_state, pickling, state_file, written
 from .containers import sets_by_address
+from .earlier_format import FORMAT, expect_complete
 from .idle_objects import other_threads_run
 from .library_state import library_variables
 from .obstacles import NOT_SHARED, OWN_WARM_UP, SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
@@ -158,7 +159,7 @@ def run_steps(
         if due is not None:
             evidence.append(_evidence(stepper.model, metrics))
         if due == stepper.length:
-            header = json.dumps({"evidence": evidence, **place()}).encode()
+            header = json.dumps({"evidence": evidence, "format": FORMAT, **place()}).encode()
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
             response: Response = {"step": due, "checkpoint": state, "opened": opened.report()}
             if snapshot == IN_FILE:
@@ -293,7 +294,10 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
     """
     header, _, snapshot = base64.b64decode(checkpoint["state"]).partition(b"\n")
     then = json.loads(header)
-    if change is not None and change.step < checkpoint["step"] - len(then["evidence"]):
+    is_after_change = change is not None and change.step < checkpoint["step"] - len(
+        then["evidence"]
+    )
+    if change is not None and is_after_change:
         if change.apply is not None:
             function_in(change.apply, change.folder)  # the state may hold objects of its module
         elif _saves_itself(stepper.model):
@@ -307,7 +311,10 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
     else:
         file = io.BytesIO(zlib.decompress(snapshot))
     with file, relocated(file, then, place()) as here, refusing_emptied():
-        state = _loaded(here)
+        modules: set[str] = set()
+        state = _loaded(here, modules.add)
+        if "format" not in then:
+            expect_complete(state, modules, own_modules(module), is_after_change=is_after_change)
         _restore(stepper, state)
     for expected in then["evidence"]:
         if _evidence(stepper.model, _step(stepper, change)) != expected:
@@ -324,9 +331,9 @@ def _release_model(stepper: Stepper) -> None:
     gc.collect()
 
 
-def _loaded(file: IO[bytes]) -> Values:
+def _loaded(file: IO[bytes], on_module: Callable[[str], None]) -> Values:
     try:
-        return dict(pickling.load(file))
+        return dict(pickling.load(file, on_module))
     except Unusable:
         raise
     except Exception as error:
