@@ -12,7 +12,7 @@
 
 Batches are cut as workers become free, and not all in advance, because their size depends on how long
 the runs turn out to take. Runs can also join the schedule late: a batch may hand runs back, a run may
-wait for a shared warm-up, and another command may give up runs that both experiments have.
+wait for a shared warm-up and its check, and another command may give up runs that both experiments have.
 
 A round ends early if its first runs all fail with the same error (`execution.early_failure`).
 """
@@ -48,12 +48,13 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import BatchHasFailures, Failures
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
+from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
-from quorumlab.tasks.execution.schedule import Schedule
+from quorumlab.tasks.execution.schedule import Schedule, has_warm_ups
 from quorumlab.tasks.execution.stored_progress import announce_round
 from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.profilers import with_profiler
@@ -171,6 +172,7 @@ class _Dispatcher:
         self._queue, self._failures = QueueCounts(), Failures(session)
         self._shown_at, self._has_later_rounds = time.monotonic(), False
         self._asked_before = plan.asked_before
+        self._followers = Followers(session)
         self._has_unseen_metrics = any(
             named_metrics(session.config.model_dump(mode="json")).values()
         )
@@ -186,8 +188,18 @@ class _Dispatcher:
     ) -> None:
         """Execute the runs of each point of a round. `steps_outside` are those of other rounds."""
         session, executor = self._session, self._executor
+        warm_ups = None
+        followers = None
+        if has_warm_ups(points):
+            warm_ups = WarmUps(session, points[0][0].model)
+            followers = self._followers
+            followers.begin_round(warm_ups, {key for key, step in resumed_steps.items() if step})
         waiting = Schedule(
-            points, _n_workers(executor.max_in_flight), checks_seed=checks_seed, needs=self._needs
+            points,
+            _n_workers(executor.max_in_flight),
+            checks_seed=checks_seed,
+            needs=self._needs,
+            followers=followers,
         )
         self._has_later_rounds, self._resumed_steps = steps_outside[1] > 0, resumed_steps
         segments = session.config.ledger.segments_at_once
@@ -205,8 +217,8 @@ class _Dispatcher:
                 self._isolation,
                 self._failures,
             )
-            if waiting.has_warm_ups:
-                context.warm_ups = WarmUps(session, points[0][0].model)
+            context.warm_ups = warm_ups
+            context.followers = followers
             total = sum(len(runs) * runs[0].steps for runs in points) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
         self._queue = writer.counts
@@ -235,22 +247,19 @@ class _Dispatcher:
                 waiting.release(
                     [context.warmed_up.popleft() for _ in range(len(context.warmed_up))]
                 )
-                if not waiting and not running:  # other commands have taken the leaders
+                waiting.add(self._followers.released(is_idle=not waiting and not running))
+                witness = self._followers.witness()
+                if not (waiting or running or witness):  # other commands have taken the leaders
                     waiting.release()
                 if context.shared and not waiting:
                     waiting.add(context.shared.look())
                 if early_failure is not None and context.shared.last_finished:
                     early_failure.review(waiting, {context.shared.last_finished.run_key: None})
                 adaptation.allow(executor.max_in_flight)
-                while waiting and len(running) < adaptation.in_flight:
-                    if (kind := room.next_kind(waiting.kinds(), running.values())) is None:
+                while len(running) < adaptation.in_flight:
+                    if (taken := self._next_batch(waiting, room, running, adaptation)) is None:
                         break
-                    batch = waiting.take(
-                        _n_workers(adaptation.in_flight),
-                        adaptation.batch_runs,
-                        executor.max_batch_seconds,
-                        kind=kind,
-                    )
+                    batch, kind = taken
                     self._announce(batch)
                     future = orchestrator.submit(batch, context)
                     running[future], batches[future] = kind, batch
@@ -262,6 +271,7 @@ class _Dispatcher:
                     batches.pop(future).specs = ()  # Prefect keeps the batch until the flow ends
                     done = _result_of(future)
                     self._executions |= done
+                    self._followers.ended(done, context.errors)
                     waiting.release(done)  # also if a run has stored no warm-up
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
@@ -285,6 +295,24 @@ class _Dispatcher:
             if running:
                 executor.close()
                 _await_stopped(list(running))
+
+    def _next_batch(
+        self, waiting: Schedule, room: Room, running: Mapping[Any, RunKind], adaptation: Adaptation
+    ) -> tuple[Batch, RunKind] | None:
+        """Return the next batch with its kind, or None if nothing waits or there is no room.
+
+        The check of a warm-up goes first, because runs wait for it.
+        """
+        witness = self._followers.witness()
+        kinds = waiting.kinds() if witness is None else [self._needs.kind_of(witness.config)]
+        if not kinds or (kind := room.next_kind(kinds, running.values())) is None:
+            return None
+        if witness is not None:
+            self._followers.begin_check(witness)
+            return waiting.take_check(witness), kind
+        n_workers = _n_workers(adaptation.in_flight)
+        max_seconds = self._executor.max_batch_seconds
+        return waiting.take(n_workers, adaptation.batch_runs, max_seconds, kind=kind), kind
 
     def _announce(self, batch: Batch) -> None:
         for spec in batch.specs:

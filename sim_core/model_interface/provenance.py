@@ -77,6 +77,10 @@ class Provenance(Capability):
         """Return whether a further experiment may get a stored result, whose files are in `folder`."""
         return True
 
+    def can_share_resumed(self, settings: Any, details: Stored) -> bool:
+        """Return whether a further experiment may get a result whose run may have been resumed."""
+        return True
+
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return why an experiment must start over, if these keys of its runs' identity have changed.
 

@@ -121,3 +121,6 @@ class ExecutionOptions:
     """Whether to repeat this run, see `SeedCheck`."""
     is_trial: bool = False
     """Whether the run only measures its cost for a dry run, and must leave nothing behind."""
+    is_repeat: bool = False
+    """Whether the run only checks a saved warm-up. If it has changed a file of the user's all the same,
+    its details have a warning with the code `WRITTEN_AGAIN` of `model_interface/warm_ups.py`."""

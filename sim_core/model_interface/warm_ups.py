@@ -16,6 +16,8 @@ INTERVENTION = "intervention"
 models, as it knows `parameters`."""
 CHANGE_STEP, APPLY = "step", "apply"
 """The keys of that section for the step of the change, and for a function that makes the change."""
+WRITTEN_AGAIN = "written-again"
+"""The code of the warning that the check of a warm-up has changed a file outside the project."""
 
 
 class WarmUp(NamedTuple):
@@ -44,3 +46,7 @@ class StoredWarmUps(Capability):
     ) -> Arrays | None:
         """Return another run's state for a run with these settings. None if it must not start there."""
         return None
+
+    def without_checkpoints(self, settings: Any) -> Any:
+        """Return settings with which the same run neither takes a checkpoint nor resumes from one."""
+        return settings

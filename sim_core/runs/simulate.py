@@ -81,6 +81,8 @@ class RunSpec:
     times_checkpoints: bool = False
     drawn: Drawn | None = None
     """Values of uncertain inputs. They are kept apart until the run starts, so runs share `config`."""
+    is_repeat: bool = False
+    """See `ExecutionOptions.is_repeat`."""
 
     def resolved(self) -> RunSpec:
         """Return the run with its drawn values among its settings."""
@@ -210,6 +212,7 @@ def simulate_replicates(
         spec.memory_mb,
         spec.times_checkpoints,
         is_checked=spec.is_checked,
+        is_repeat=spec.is_repeat,
     )
     began = time.monotonic()
     simulation = (start or spec.model.start)(spec.config, replicates, options)

@@ -6,8 +6,9 @@ Runs that differ only in their intervention are alike until the earlier interven
 
 a seed has three runs, whose first 400 steps are the same. These steps are the *warm-up*.
 
-1. The first run, the *leader*, simulates all 500 steps, and takes a checkpoint before step 400.
-2. The others, its *followers*, wait until that checkpoint is in the ledger (`waves`).
+1. One run, the *leader*, simulates all 500 steps, and takes a checkpoint before step 400.
+2. The others, its *followers*, wait until that checkpoint is in the ledger (`waves`), and until one such
+   checkpoint has been checked against a run from step 0 (`tasks/execution/followers.py`).
 3. Each follower gets a copy of the leader's series up to there, with hashes of its own, and resumes
    from the leader's checkpoint as an interrupted run would from its own (`branch_off`).
 
@@ -62,17 +63,37 @@ def waves(group: Sequence[RunSpec]) -> list[list[RunSpec]]:
     """Split runs with a common warm-up into waves. Each wave waits for the last run of the one before.
 
     Runs with interventions at steps 200, 200, 400 and 400 give the waves [200], [200, 400] and [400].
+
+    The second run leads, and not the first. The check of the warm-up needs a leader whose policy has an
+    effect, and a sweep often begins with the control.
     """
     ends = {spec.run_key: shared_steps(spec.resolved()) for spec in group}
     steps = sorted({end for end in ends.values() if 0 < end < group[0].steps})
     without_leader = set(steps[:: max(1, math.ceil(len(steps) / MOST_LEADERS))])
     found: list[list[RunSpec]] = [[]]
-    for spec in sorted(group, key=lambda spec: ends[spec.run_key]):
+    ordered = sorted(group, key=lambda spec: ends[spec.run_key])
+    if len(ordered) > 1 and ends[ordered[0].run_key] == ends[ordered[1].run_key]:
+        ordered[:2] = reversed(ordered[:2])
+    for spec in ordered:
         found[-1].append(spec)
         if ends[spec.run_key] in without_leader:
             without_leader.remove(ends[spec.run_key])
             found.append([])
     return [wave for wave in found if wave]
+
+
+def with_witness(groups: Sequence[list[RunSpec]]) -> list[list[RunSpec]]:
+    """Split the first group, so that a run with its latest intervention starts at step 0 at once.
+
+    The check of the warm-up needs such a run. Interventions at steps 200, 200, 400 and 400 become the
+    groups [400, 400] and [200, 200].
+    """
+    first, *others = groups
+    ends = [shared_steps(spec.resolved()) for spec in first]
+    latest = max((end for end in ends if end < first[0].steps), default=0)
+    late = [spec for spec, end in zip(first, ends, strict=True) if end >= latest]
+    early = [spec for spec, end in zip(first, ends, strict=True) if end < latest]
+    return [group for group in (late, early, *others) if group]
 
 
 def branch_off(spec: RunSpec, leader: Checkpoint, series: Series, state: Arrays) -> Branch | None:

@@ -51,6 +51,10 @@ class ExternalBranching(Branching, StoredWarmUps):
             return settings
         return settings.model_copy(update={SECTION: {}})
 
+    def without_checkpoints(self, settings: ExternalSettings) -> ExternalSettings:
+        """Return the settings with `checkpoints=false`, which no run key covers."""
+        return settings.model_copy(update={"checkpoints": False})
+
     def warm_up_of(self, identity: Mapping[str, Any]) -> WarmUp:
         """Return a run's warm-up. Leave out the intervention, its draws, and the code hash."""
         settings = {k: v for k, v in identity.items() if k not in (SECTION, DRAWN, "code")}

@@ -18,11 +18,18 @@ from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_stream
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
+from quorumlab.sim_core.model_interface.warm_ups import INTERVENTION
 from quorumlab.sim_core.runs.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.binding_words import binding_lines
 from quorumlab.sim_core.user_models.misread import may_be_misread
 from quorumlab.sim_core.user_models.request import binding_of
+from quorumlab.sim_core.user_models.restored import (
+    UNCHECKED_WARM_UPS,
+    is_of_earlier_release,
+    may_have_lost_state,
+    may_have_unchecked_warm_up,
+)
 from quorumlab.sim_core.user_models.settings import DEFAULT_STEPS, ExternalSettings
 from quorumlab.sim_core.versions.store import (
     VersionStore,
@@ -79,8 +86,10 @@ class ExternalProvenance(Provenance):
         """Return whether an experiment may take a stored result that it does not have yet.
 
         The result's tables must be whole, its inputs beyond the version must be unchanged, and no
-        earlier release may have misread its output (`misread.py`).
+        earlier release may have misread its output (`misread.py`) or shared its warm-up (`restored.py`).
         """
+        if may_have_unchecked_warm_up(settings, details):
+            return False
         if lost_tables(folder, details) or may_be_misread(settings, details, folder):
             return False
         if not details.get("inputs"):
@@ -90,6 +99,10 @@ class ExternalProvenance(Provenance):
             return False
         start = VersionStore(settings.workspace).start_of(contents.version)
         return not UsedFiles.of([details]).changed_inputs(start)
+
+    def can_share_resumed(self, settings: Any, details: Stored) -> bool:
+        """Return False if an earlier release may have lost state at a checkpoint (`restored.py`)."""
+        return not may_have_lost_state(settings, details)
 
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""
@@ -122,11 +135,17 @@ class ExternalProvenance(Provenance):
         return found
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
-        """Warn if no run has tried the class's own `run()`, and if an earlier release gave equal seeds."""
-        is_tried = any("own_way" in each for each in details)
+        """Warn if no run has tried the class's own `run()`, and about the faults of earlier releases."""
+        is_tried = False
+        has_earlier_runs = False
+        for each in details:
+            is_tried |= "own_way" in each
+            has_earlier_runs |= is_of_earlier_release(each)
         binding, found = config.get("binding") or {}, []
         if binding.get("if_untried") and not is_tried:
             found.append(Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],)))
+        if has_earlier_runs and config.get(INTERVENTION) and config.get("checkpoints") is not False:
+            found.append(UNCHECKED_WARM_UPS)
         return [*found, TWIN_STREAMS] if may_have_twin_streams(config) else found
 
 

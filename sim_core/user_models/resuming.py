@@ -39,6 +39,9 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.usage import usage_of
 from quorumlab.sim_core.versions.use import UsedFiles
 
+DROPPED = ("seconds", "opening")
+"""Fields that the checkpoints of 0.6.0 have, and that are of no use any more."""
+
 
 @dataclass(frozen=True)
 class Saved:
@@ -71,20 +74,15 @@ class Saved:
     """Whether other runs may start from this checkpoint; see `SharedWarmUp.may_branch`."""
     is_borrowed: bool = False
     """Whether this checkpoint is the warm-up of another run."""
-    seconds: float = 0.0
-    """How long the run's steps have taken."""
-    opening: list[Values] = field(default_factory=list)
-    """The metrics of the first steps, for runs that take this checkpoint as their warm-up.
-
-    If the warm-up is long, the check of such a run's seed repeats only these steps.
-    """
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:
         """Rebuild a `Saved` from the arrays that the method `arrays` has made of one."""
         state = base64.b64encode(arrays["state"].tobytes()).decode()
         parts = arrays.parts if isinstance(arrays, LargeState) else None
-        return cls(state=state, parts=parts, **json.loads(arrays["run"].tobytes()))
+        stored = json.loads(arrays["run"].tobytes())
+        fields = {name: value for name, value in stored.items() if name not in DROPPED}
+        return cls(state=state, parts=parts, **fields)
 
     def arrays(self) -> Arrays:
         """Return the checkpoint as the engine stores it."""

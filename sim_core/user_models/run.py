@@ -29,7 +29,6 @@ import time
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
 from dataclasses import replace
-from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -49,6 +48,7 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.detection.detect import with_binding
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.misread import VERSION
+from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format import FORMAT
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
@@ -64,7 +64,7 @@ from quorumlab.sim_core.user_models.resuming import (
 )
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.shared_warm_up import SharedWarmUp
-from quorumlab.sim_core.user_models.steps import Steps, by_name, one_by_one
+from quorumlab.sim_core.user_models.steps import Steps, by_name
 from quorumlab.sim_core.user_models.trials.check import Check
 from quorumlab.sim_core.versions.manifest import Opened
 
@@ -78,8 +78,6 @@ since importing Mesa takes seconds.
 """
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
-REPEATED_WARM_UP_SECONDS = 10.0
-"""The check simulates a shared warm-up of up to this time again."""
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
 UNREAD_EDITS = Doubt(
@@ -143,7 +141,7 @@ class ExternalRun(SeparateProcess):
         self._warnings += self._binding.doubts or self._binding.warnings
         self._why_started_over = self._saved.why_started_over
         self._saves = not is_dry and self._can_save()
-        self._verdict, self._opening = self._saved.verdict, list(self._saved.opening)
+        self._verdict = self._saved.verdict
         self._check = self._new_check()
         self._began, self._has_asked = time.monotonic(), False
         self._responses = self._run()
@@ -151,22 +149,13 @@ class ExternalRun(SeparateProcess):
     def _new_check(self) -> Check | None:
         """Return the check of the seed, if this is the run to be repeated (`trials/check.py`).
 
-        The check repeats a run with a plain script that does not use quorumlab. A *follower* is a run
-        that starts from the saved warm-up of another run. Its script simulates the warm-up too, and so
-        also shows whether the saved state was complete. If the warm-up is long, the script repeats only
-        the first steps, as for any long run.
+        The check needs the run's first steps. A resumed run has them only if its check had begun before.
         """
-        saved, is_chosen = self._saved, self._options.is_checked
-        earlier = saved.first_responses
-        if is_chosen and saved.is_borrowed and saved.seconds > REPEATED_WARM_UP_SECONDS:
-            earlier = saved.opening
-        is_checked = earlier or (is_chosen and (saved.is_borrowed or not saved.step))
+        earlier = self._saved.first_responses
+        is_checked = earlier or (self._options.is_checked and not self._saved.step)
         if not (is_checked and self._settings.check_seed):
             return None
-        is_follower = saved.is_borrowed and not earlier
-        return Check(
-            self._settings, self._replicate, self._loaded, earlier, is_follower=is_follower
-        )
+        return Check(self._settings, self._replicate, self._loaded, earlier)
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
@@ -187,7 +176,6 @@ class ExternalRun(SeparateProcess):
                 done = response if "done" in response else done
                 if "length" not in done:  # otherwise a stepper has sent its steps
                     tables.append(Steps.of(response, self._step))
-                    self._note_opening(response)
             elif self._step <= self._first:
                 take_parts(response)
             elif (saved := self._save(response)) and saved.step < horizon:
@@ -231,12 +219,6 @@ class ExternalRun(SeparateProcess):
                 has_started_over=self._first < self._reported,
             )
         ]
-
-    def _note_opening(self, response: Response) -> None:
-        if len(self._opening) < KEPT_RESPONSES and self._warm_up.end and "step" in response:
-            for each in islice(one_by_one([response]), KEPT_RESPONSES):
-                if each["step"] == len(self._opening) + 1 <= KEPT_RESPONSES:
-                    self._opening.append(each["metrics"])
 
     def look(self) -> Look:
         """Say where the run stands.
@@ -323,8 +305,6 @@ class ExternalRun(SeparateProcess):
             saved,
             parts=parts,
             may_branch=self._warm_up.may_branch(opened, saved.step),
-            seconds=self._saved.seconds + time.monotonic() - self._began,
-            opening=self._opening,
             why_started_over=self._why_started_over,
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
@@ -343,6 +323,8 @@ class ExternalRun(SeparateProcess):
         is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(opened, is_lasting=is_lasting)
         details: Details = {"seed": self._seed, "used": self._folder.used}
+        if self._binding.kind == "steps":
+            details["checkpoint_format"] = FORMAT
         if source := done.get("source"):
             details["source"] = source
         if (mesa_seed := done.get("mesa_seed")) is not None:
@@ -377,6 +359,8 @@ class ExternalRun(SeparateProcess):
             warnings.append(replace(CANNOT_RESUME, subjects=(self._loaded.cannot_resume,)))
             self._warm_up.has_failed(self._loaded.cannot_resume)
         warnings += self._warm_up.warnings(done["warnings"])
+        if self._options.is_repeat:
+            warnings += self._warm_up.written_again(opened)
         if "changed" in done:
             details["changed"] = done["changed"]
         if (length := done.get("length", done.get("step"))) is not None:

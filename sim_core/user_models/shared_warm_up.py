@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.model_interface.warm_ups import WRITTEN_AGAIN
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.user_models.intervention import STEP
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
@@ -49,6 +50,12 @@ APPENDS_OUTSIDE = Doubt(
     "warm-up-appends",
     "The warm-up appends to {subjects}. Runs that start from it do not append those lines again",
     advice="If each run needs them, use a relative path within the project, or set checkpoints=false.",
+)
+CHECK_WRITES_OUTSIDE = Doubt(
+    WRITTEN_AGAIN,
+    "The check of the warm-up repeated the end of one run with and without its intervention, which "
+    "wrote to {subjects} again",
+    advice="To avoid that, use a relative path within the project, or set checkpoints=false.",
 )
 CANNOT_RESUME = Doubt(NOT_SHARED, f"{OWN_WARM_UP} the saved one cannot be used: {{subjects}}.")
 
@@ -104,6 +111,11 @@ class SharedWarmUp:
         elif step == self.end and outside:
             self._appends = [replace(APPENDS_OUTSIDE, subjects=tuple(map(_name_of, outside)))]
         return not needed
+
+    def written_again(self, opened: Opened) -> list[Doubt]:
+        """Return a warning if a run that only checks the warm-up has written outside its copy."""
+        names = tuple(_name_of(path) for path in opened.written if self._is_outside(path))
+        return [replace(CHECK_WRITES_OUTSIDE, subjects=names)] if names else []
 
     def _is_outside(self, text: str) -> bool:
         path = Path(text)

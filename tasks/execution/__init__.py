@@ -13,6 +13,7 @@ of events:
     which runs form the next batch           schedule; limited by room, batches and early_failure
     a thread for each batch                  orchestrator, batch_context
     claim, resume, and retry after a death   simulate_batch; find_warm_ups, shared_runs
+    whether runs may share a warm-up         followers, check_warm_up
     store what the worker sends              batch_segments, deliver_outputs
     what the user sees meanwhile             heartbeats, workload, unfinished_runs, failures
 

@@ -14,6 +14,7 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.failures import Failures
 from quorumlab.tasks.execution.find_warm_ups import WarmUps
+from quorumlab.tasks.execution.followers import Followers
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
@@ -55,6 +56,9 @@ class BatchContext:
         """Runs that were behind a slow one, and need another batch."""
         self.warm_ups: WarmUps | None = None
         """The stored warm-ups, if runs of this round can start from those of other runs."""
+        self.followers: Followers | None = None
+        """Decides whether they may. It is set together with `warm_ups`."""
+        self.has_announced_check = False
         self.warmed_up: deque[str] = deque()
         """Keys of the runs whose warm-up is in the ledger now."""
         self.shared = SharedRuns(session, self.workload.end)

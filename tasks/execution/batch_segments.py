@@ -101,7 +101,17 @@ class BatchSegments:
             self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
+            segment = self._with_refusal(segment, spec)
         self._commit(segment, spec)
+
+    def _with_refusal(self, last: Segment, spec: RunSpec) -> Segment:
+        """Add why the run has shared no warm-up to its warnings, so that every output shows it."""
+        refusal = self._context.followers.refusal(spec) if self._context.followers else None
+        if refusal is None:
+            return last
+        own = list(last.details.get("warnings", ()))
+        warnings = own + [each for each in refusal.warnings if each not in own]
+        return replace(last, details={**last.details, "warnings": warnings})
 
     def settle(self) -> None:
         """Wait for all pending segments after an error. The caller raises that first error."""

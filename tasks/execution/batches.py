@@ -27,8 +27,13 @@ CALM_CHECKS = 3
 class Batch:
     """Runs that one worker executes. Not a tuple: Prefect would inspect every element."""
 
-    def __init__(self, index: int, specs: Sequence[RunSpec]) -> None:
-        self.index, self.specs = index, specs
+    def __init__(
+        self, index: int, specs: Sequence[RunSpec], witness: RunSpec | None = None
+    ) -> None:
+        """A batch with a `witness` has no runs, and checks a saved warm-up (`check_warm_up`)."""
+        self.index = index
+        self.specs = specs
+        self.witness = witness
 
 
 class Adaptation:

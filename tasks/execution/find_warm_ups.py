@@ -18,8 +18,9 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.tables import CHECKPOINTS, RUNS
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
-from quorumlab.sim_core.runs.checkpoints import Stored, decode
+from quorumlab.sim_core.runs.checkpoints import Checkpoint, Stored, decode
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -27,6 +28,7 @@ from quorumlab.sim_core.runs.warm_ups import Branch, branch_off
 from quorumlab.tasks.session import Session
 
 LOG = logging.getLogger("quorumlab.runs")
+NOT_USED = "the warm-up of run %s is not used: %s"
 
 
 class _Leader(NamedTuple):
@@ -78,18 +80,52 @@ class WarmUps:
         if step <= leader.end:
             self._leaders[content_hash([settings, *seed])][run] = leader
 
-    def branch_for(self, spec: RunSpec) -> Branch | None:
-        """Return the longest stored warm-up as the start of a run, or None if it must start at step 0."""
-        for leader, place, is_same_version in self._candidates(spec):
+    def has_one_for(self, spec: RunSpec) -> bool:
+        """Return whether a run could start from a stored warm-up. This reads no series."""
+        return next(self._usable(spec, may_be_its_own=False), None) is not None
+
+    def branch_for(self, spec: RunSpec, *, may_be_its_own: bool = False) -> Branch | None:
+        """Return the longest stored warm-up as the start of a run, or None if it must start at step 0.
+
+        Args:
+            spec: The run.
+            may_be_its_own: Whether the run's own warm-up counts. A run that is simulated again, for
+                whatever reason, must not take it.
+        """
+        for leader, checkpoint, state in self._usable(spec, may_be_its_own=may_be_its_own):
             try:
-                branch = self._branch(spec, leader, place, is_same_version=is_same_version)
-            except (CheckpointMismatch, LedgerFailed) as error:
-                LOG.warning("the warm-up of run %s is not used: %s", leader.run_key[:12], error)
+                series = dict(read_series(self._session.ledger, {leader.run: checkpoint.step}))
+            except LedgerFailed as error:
+                LOG.warning(NOT_USED, leader.run_key[:12], error)
                 continue
+            branch = branch_off(spec, checkpoint, series.get(leader.run, {}), state)
             if branch is not None:
                 LOG.debug("starts from step %d of run %s", branch.steps.next_step, leader.run_key)
                 return branch
+            LOG.warning(NOT_USED, leader.run_key[:12], "its stored steps have another hash")
         return None
+
+    def _usable(
+        self, spec: RunSpec, *, may_be_its_own: bool
+    ) -> Iterator[tuple[_Leader, Checkpoint, Arrays]]:
+        """Yield the checkpoints that are whole and that the model accepts, each with the run's state."""
+        for leader, place, is_same_version in self._candidates(spec):
+            key = leader.run_key
+            if key == spec.run_key and not may_be_its_own:
+                continue
+            try:
+                content = verified(
+                    self._session.checkpoints.read(place), key, spec.model, place.name
+                )
+                checkpoint = decode(content, key, spec.model, source=place.name)
+            except CheckpointMismatch as error:
+                LOG.warning(NOT_USED, key[:12], error)
+                continue
+            state = self._model.state_for_branch(
+                spec.config, checkpoint.state, is_same_version=is_same_version
+            )
+            if state is not None:
+                yield leader, checkpoint, state
 
     def _candidates(self, spec: RunSpec) -> Iterator[tuple[_Leader, Stored, bool]]:
         """Yield the checkpoints within a run's warm-up: the latest step first, then its own version."""
@@ -100,8 +136,7 @@ class WarmUps:
         leaders = {
             run: leader
             for run, leader in known.items()
-            if leader.run_key != spec.run_key  # it is simulated again for a reason
-            and (leader.version == version or self._trusts_other_versions)
+            if leader.version == version or self._trusts_other_versions
         }
         if not leaders:
             return
@@ -113,22 +148,3 @@ class WarmUps:
         ]
         for _, is_same_version, run, place in sorted(found, key=lambda c: c[:3], reverse=True):
             yield leaders[run], place, is_same_version
-
-    def _branch(
-        self, spec: RunSpec, leader: _Leader, place: Stored, *, is_same_version: bool
-    ) -> Branch | None:
-        session, key = self._session, leader.run_key
-        content = verified(session.checkpoints.read(place), key, spec.model, place.name)
-        checkpoint = decode(content, key, spec.model, source=place.name)
-        state = self._model.state_for_branch(
-            spec.config, checkpoint.state, is_same_version=is_same_version
-        )
-        if state is None:
-            return None
-        series = dict(read_series(session.ledger, {leader.run: checkpoint.step}))
-        branch = branch_off(spec, checkpoint, series.get(leader.run, {}), state)
-        if branch is None:
-            raise CheckpointMismatch(
-                path=place.name, expected="the hash of the run's stored steps", found="another"
-            )
-        return branch

@@ -23,7 +23,7 @@ The runs of a point are taken from their sequence only when they are next in lin
 run at that moment, so the runs that wait take no memory.
 
 A run that can start from the warm-up of another waits until that warm-up is stored
-(`runs/warm_ups.py`). The schedule itself never gives up a run. If all first runs fail,
+(`runs/warm_ups.py`) and checked (`followers.py`). The schedule itself never gives up a run. If all first runs fail,
 `early_failure.py` removes the others from it.
 """
 
@@ -42,9 +42,10 @@ from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.batch import may_share_steps, prefix_batches, prefix_groups
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.runs.warm_ups import waves
+from quorumlab.sim_core.runs.warm_ups import waves, with_witness
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.followers import Followers
 
 MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
 """Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
@@ -126,8 +127,13 @@ class Schedule:
         *,
         checks_seed: bool = False,
         needs: Needs | None = None,
+        followers: Followers | None = None,
     ):
-        """`points` has the runs of each point. For `checks_seed`, see `_with_check`."""
+        """`points` has the runs of each point. For `checks_seed`, see `_with_check`.
+
+        `followers` is needed if the points have stored warm-ups (`has_warm_ups`).
+        """
+        self._followers = followers
         self.pace, self._needs = Pace(), needs or Needs()
         self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
@@ -138,23 +144,23 @@ class Schedule:
         """What the waiting runs of measured points will take."""
         self._least_seconds = MIN_SECONDS
         """The least time of a batch. It is higher in a long experiment, which need not end as evenly."""
-        self._unchecked = points[-1][0].point if checks_seed else None
+        self._unchecked = points[-1][0].point if checks_seed and not followers else None
+        self._checks_next_batch = checks_seed and followers is not None
         self._held: dict[str, list[list[RunSpec]]] = {}
         """The waves of runs that wait for a leader, by its key."""
-        may_share = may_share_steps([runs[0] for runs in points])
-        self.has_warm_ups = may_share and StoredWarmUps.of(points[0][0].model).stores_warm_ups
-        if self.has_warm_ups:
-            for group in prefix_groups(list(chain.from_iterable(points))):
+        if followers is not None:
+            for group in with_witness(prefix_groups(list(chain.from_iterable(points)))):
                 self._start(waves(group))
-        elif may_share:
+        elif may_share_steps([runs[0] for runs in points]):
             self.add(chain.from_iterable(points))
         else:
             for runs in points:
                 self._add_point(runs)
-        largest = max(len(unit) for point in self._points.values() for unit in point.units)
+        units = (unit for point in self._points.values() for unit in point.units)
+        largest = max(map(len, units), default=1)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
         """The size of the largest batch."""
-        if self.has_warm_ups:
+        if followers is not None:
             self.most_runs = MAX_FOLLOWERS
 
     def __len__(self) -> int:
@@ -162,7 +168,8 @@ class Schedule:
 
     def add(self, specs: Iterable[RunSpec]) -> None:
         """Let runs wait. Those with common steps before an intervention stay together."""
-        for group in prefix_batches(list(specs)):
+        admitted = self._followers.admit(specs) if self._followers else list(specs)
+        for group in prefix_batches(admitted):
             label, point = group[0].point, self._point_of(group[0])
             is_new = not point.units
             if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
@@ -185,7 +192,7 @@ class Schedule:
     @property
     def holds_runs(self) -> bool:
         """Whether runs wait for a warm-up. They do not count in the length of the schedule."""
-        return bool(self._held)
+        return bool(self._held or (self._followers and self._followers.holds_runs))
 
     def release(self, leaders: Iterable[str] | None = None) -> None:
         """Let the runs go that wait for these runs; by default, for any run."""
@@ -229,6 +236,8 @@ class Schedule:
             removed += filter(is_removed, chain(*later))
             kept = ([spec for spec in wave if not is_removed(spec)] for wave in later)
             self._held[key] = [wave for wave in kept if wave]
+        if self._followers:
+            removed += self._followers.remove(is_removed)
         return removed
 
     def demand(self) -> int:
@@ -283,8 +292,16 @@ class Schedule:
                 break
         if self._unchecked is not None and not self._n_runs and not self._held:
             specs[-1], self._unchecked = replace(specs[-1], is_checked=True), None
+        if self._checks_next_batch:  # it begins with a run from step 0, unlike the last batch
+            specs[0] = replace(specs[0], is_checked=True)
+            self._checks_next_batch = False
         self._n_batches += 1
         return Batch(self._n_batches - 1, specs)
+
+    def take_check(self, witness: RunSpec) -> Batch:
+        """Return a batch that checks a saved warm-up."""
+        self._n_batches += 1
+        return Batch(self._n_batches - 1, (), witness)
 
     def _with_check(self, kind: RunKind) -> list[RunSpec]:
         """Return the run that is repeated to check the model's seed, as soon as it is known to be short.
@@ -341,6 +358,12 @@ class Schedule:
         point.n_steps += n_steps
         self._n_runs += sign * len(unit)
         self._seconds += n_steps * (point.step_seconds or 0.0)
+
+
+def has_warm_ups(points: Sequence[Sequence[RunSpec]]) -> bool:
+    """Return whether some of these runs may start from the stored warm-ups of others."""
+    firsts = [runs[0] for runs in points]
+    return StoredWarmUps.of(firsts[0].model).stores_warm_ups and may_share_steps(firsts)
 
 
 def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:

@@ -46,6 +46,7 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.warm_ups import StoredWarmUps
 from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart
@@ -56,6 +57,8 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.tasks.execution.batch_context import BatchContext
 from quorumlab.tasks.execution.batch_segments import BatchSegments
 from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.check_warm_up import check_warm_up
+from quorumlab.tasks.execution.warm_up_verdict import Finding
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
@@ -73,6 +76,10 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     Runs that another command has finished or is simulating go to `context.shared`, and runs that the
     worker has given up go to `context.returned`. Neither kind is in the result.
     """
+    if batch.witness is not None and context.followers and context.warm_ups:
+        verdict = check_warm_up(batch.witness, context.warm_ups, context)
+        context.followers.learn(batch.witness, verdict)
+        return {}
     LOG.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch, context, log)
     n_deaths = 0
@@ -227,7 +234,12 @@ class _Work:
         """Return a run with the checkpoint from which it starts, if there is one."""
         claim = self._claims[spec.run_key]
         start, head, checkpoint, session = 0, None, None, self._session
-        if claim.checkpoints:
+        followers = self._context.followers
+        refusal = followers.refusal(spec) if followers else None
+        if refusal is not None and refusal.finding is Finding.DIFFERS:
+            config = StoredWarmUps.of(spec.model).without_checkpoints(spec.config)
+            spec = replace(spec, config=config)
+        elif claim.checkpoints:
             with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
                 start, head, checkpoint = load_checkpoint(
                     spec.model, claim, session.checkpoints, self._log, session.listener.warn
@@ -236,13 +248,14 @@ class _Work:
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
             session.listener.went_back(spec.run_key, start)
         warm_up: Segment | None = None
-        if (warm_ups := self._context.warm_ups) is not None:
-            branch = None if start else warm_ups.branch_for(spec)
+        if followers and (warm_ups := self._context.warm_ups):
+            may_follow = not start and followers.may_follow(spec)
+            branch = warm_ups.branch_for(spec) if may_follow else None
             if branch is not None:
                 warm_up, checkpoint = branch
             first_own_step = start if warm_up is None else warm_up.next_step
             # This run will store no warm-up, so the runs that wait for it need wait no longer.
-            if first_own_step >= (claim.warm_up_end or 0):
+            if refusal is not None or first_own_step >= (claim.warm_up_end or 0):
                 self._context.warmed_up.append(spec.run_key)
         self._segments.expect(spec.run_key, start, warm_up)
         # The profiler itself may be what has killed the worker.

@@ -61,10 +61,6 @@ UNCHECKED = Doubt(
     "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
     advice="To repeat a whole run: quorumlab replay RUN",
 )
-OF_FOLLOWERS = (
-    " One of them started from a saved warm-up, which may lack some state. To rule that out, set"
-    " checkpoints=false and fresh=true."
-)
 OWN_WAY_TIMES, OWN_WAY_SECONDS = 20, 0.5
 """A model's own way may take this many times as long as its run, and at least this long."""
 STEP = "the step"
@@ -82,14 +78,9 @@ class Check:
         replicate: Replicate,
         loaded: LoadedModel,
         earlier: list[Values],
-        *,
-        is_follower: bool = False,
     ) -> None:
-        """A resumed run passes its first steps from before its checkpoint.
-
-        With `is_follower`, the run starts from another run's warm-up, which the script simulates too.
-        """
-        self._is_follower, self._change_step = is_follower, settings.intervention.get("step")
+        """A resumed run passes its first steps from before its checkpoint."""
+        self._change_step = settings.intervention.get("step")
         self._settings, self._replicate, self._loaded = settings, replicate, loaded
         self._binding = binding_of(settings)
         self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
@@ -138,8 +129,6 @@ class Check:
         if not differences:
             return {"reproducible": True}
         advice = seed_advice(self._binding)
-        if self._is_follower:
-            advice += OF_FOLLOWERS
         doubt = Doubt(
             "not-reproducible",
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}",

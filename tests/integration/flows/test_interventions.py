@@ -89,7 +89,9 @@ def test_model_takes_the_steps_of_the_warm_up_once_for_each_seed(tmp_path):
     done = ran(*TAXES, f"hydra.job.env_set.STEP_COUNTER={counter}")
     assert done.values("cash") == [by_hand(r, tax=tax) for tax in (0, 0.25, 0.5) for r in (0, 1)]
     # The two leaders take 50 steps. Each of the four followers repeats three to check its start.
-    assert len(counter.read_text()) == 2 * 50 + 4 * (3 + 10)
+    # The check of the warm-up starts there twice more.
+    assert len(counter.read_text()) == 2 * 50 + (4 + 2) * (3 + 10)
+    assert "which wrote to counter again" in done.said
     assert (simulated(done), sum(run["steps_shared"] for run in done.runs)) == (140, 160)
     assert "The warm-up appends to counter" in done.said
     assert call("verify").code == 0
@@ -99,14 +101,15 @@ def test_later_policies_start_from_the_stored_warm_up_also_after_an_edit_and_a_c
     ran(*TAXES, "checkpoint.every=2")
     assert call("clean").code == 0
     later = ran(*MODEL, "intervention.step=40", "intervention.tax=0.1")
-    assert (later.values("cash"), simulated(later)) == ([by_hand(r, tax=0.1) for r in (0, 1)], 20)
+    assert later.values("cash") == [by_hand(r, tax=0.1) for r in (0, 1)]
+    assert simulated(later) == 50 + 10  # one run is simulated from step 0, for the check
     function = (*MODEL, "intervention.step=45", "intervention.apply=policies.py:waive")
     first = ran(*function)
     assert first.values("cash") == [by_hand(r, 45, fee=0.0) for r in (0, 1)]
     write({"policies.py": POLICIES.replace("= fee", "= fee + 3")})
     edited = ran(*function)
     assert edited.values("cash") == [by_hand(r, 45, fee=3.0) for r in (0, 1)]
-    assert simulated(edited) == 2 * 5
+    assert simulated(edited) == 50 + 5
 
 
 @pytest.mark.parametrize("change", ["edit", "parameter", "fresh", "damage"])
@@ -127,7 +130,8 @@ def test_sweep_of_the_step_simulates_each_stretch_once():
     assert done.values("cash") == [
         by_hand(r, s, t) for s in starts for t in (0.25, 0.5) for r in (0, 1)
     ]
-    assert simulated(done) == 2 * ((50 + 50) + (50 + 30) + (30 + 10) + (10 + 10))
+    # For the check, one run with the latest intervention does not start from step 20.
+    assert simulated(done) == 2 * ((50 + 50) + (50 + 30) + (30 + 10) + (10 + 10)) + 20
 
 
 def test_run_without_an_intervention_has_the_key_of_release_0_5():
@@ -142,7 +146,7 @@ def test_run_without_an_intervention_has_the_key_of_release_0_5():
     [
         (["intervention.taks=1"], "Market has no attribute 'taks'. Did you mean intervention.tax?"),
         (["intervention.bank.rat=1"], "Did you mean intervention.bank.rate?"),
-        (["intervention.total=1"], "a property without a setter"),
+        (["intervention.total=1"], "intervention.total cannot be set"),
         (["intervention.apply=policies.py:waive", "intervention.fees=1"], "mean intervention.fee?"),
         (["intervention.apply=policies.py:wave"], "cannot be loaded"),
         (["intervention.apply=nowhere.py:waive"], "there is no file"),
@@ -195,11 +199,11 @@ def test_file_outside_the_project_that_the_warm_up_needs_ends_the_sharing(tmp_pa
                 return {{"word": len(self.word)}}
     """
     write({"diary.py": source})
-    words = ("simulation.steps=9", "intervention.step=7", "intervention.word=b,cc")
+    words = ("simulation.steps=9", "intervention.step=7", "intervention.word=b,cc,ddd")
     done = ran(
         "-m", "--model", "diary.py:Diary", *words, "experiment.replicates=1", "check_seed=false"
     )
-    assert (simulated(done), diary.read_text()) == (18, "aaaaaaacccc")
+    assert (simulated(done), diary.read_text()) == (27, "aaaaaaadddddd")
     assert "A warm-up is not shared, because it writes diary.txt" in done.said
 
 
@@ -221,25 +225,6 @@ def test_warm_up_that_is_quicker_than_its_checkpoint_is_simulated_unless_checkpo
     assert simulated(done) == 150
     assert "to simulate it is quicker than to save and load the model" in done.said
     assert simulated(ran(*words, "checkpoints=true", "parameters.noise=2")) == 70
-
-
-def test_check_of_the_seed_finds_state_that_the_saved_warm_up_lacks():
-    hiding = """
-        import os
-        from market import Market
-
-        class Hiding(Market):
-            def step(self):
-                os.environ["DAYS"] = os.environ.get("DAYS", "") + "x"
-                self.cash += self.tax * len(os.environ["DAYS"])
-                super().step()
-    """
-    write({"hiding.py": hiding})
-    words = ("simulation.steps=50", *TAXES[5:])
-    (warning,) = ran("-m", "--model", "hiding.py:Hiding", *words).warnings
-    assert "started from a saved warm-up" in warning
-    advised = ran("-m", "--model", "hiding.py:Hiding", *words, "checkpoints=false", "fresh=true")
-    assert advised.warnings == []
 
 
 def test_variable_of_a_library_that_the_model_holds_ends_the_sharing(tmp_path):

@@ -30,7 +30,7 @@ import os, pickle, random
 {imports}
 LEVEL = 1.0
 RULES = {{"fee": 0.5}}
-
+{kept_top}
 
 class Bank:
     rate = 0.01
@@ -50,6 +50,7 @@ class Market({model}):
         self.end = {end}
         self.traders = [Trader(self) for _ in range(size)]
         {holds}
+        {kept_start}
         os.makedirs("out", exist_ok=True)
         with open(f"out/{{seed}}.txt", "w") as file:
             file.write("begun\\n")
@@ -63,6 +64,11 @@ class Market({model}):
             income = self.own.random() * (1 - self.tax) * (1 - each.copied_tax) + LEVEL
             each.cash = each.cash * (1 + self.bank.rate) + income - self.prices["bread"]
             each.cash -= self.prices[7][1] * RULES["fee"] + {uses}
+        if self.t == 0:
+            {kept_first}
+        if self.t >= {late}:
+            {kept_late}
+            self.traders[0].cash += {kept_value}
         self.t += 1
         self.running = self.t < self.end
         {writes}
@@ -100,6 +106,55 @@ HELD = {
     "hidden state": ("os.environ['DAY'] = '0'", "int(os.environ['DAY'])"),
 }
 """The first can be saved, and the next two cannot. The last is saved, and its followers go astray."""
+
+
+class Kept(NamedTuple):
+    """State that matters only late in a run, so that the steps which check a checkpoint miss its loss."""
+
+    top: str = ""
+    start: str = "pass"
+    first: str = "pass"
+    late: str = "pass"
+    value: str = "0"
+
+
+def _with_frame(baseline, total="self.baseline.to_numpy().sum()"):
+    return Kept(
+        top="import pandas as pd",
+        start="self.people = pd.DataFrame({'rent': [self.own.random() for _ in range(4)], 'age': 1.0})"
+        f"; self.baseline = {baseline}",
+        late="self.people.loc[1, 'rent'] = self.t * (1 - self.tax)",
+        value=f"float({total})",
+    )
+
+
+def _with_factory(factory, options=""):
+    return Kept(
+        top="import dataclasses, functools, itertools\nIDS = itertools.count()\n"
+        f"@dataclasses.dataclass({options})\nclass Order:\n"
+        f"    id: int = dataclasses.field(default_factory={factory})",
+        start="self.orders = {}",
+        first="self.orders[Order().id] = 0",
+        late="self.orders[Order().id] = self.t",
+        value="len(self.orders)",
+    )
+
+
+OUTSIDE = "a value in the environment"
+KEPT = {
+    "nothing": Kept(),
+    "a column": _with_frame("self.people['rent']"),
+    "some rows": _with_frame("self.people.iloc[:3]"),
+    "a shallow copy": _with_frame("self.people.copy(deep=False)"),
+    "an index": _with_frame("self.people.set_index('rent').index"),
+    "a true view": _with_frame("self.people['rent'].to_numpy()", "self.baseline.sum()"),
+    "a counter": _with_factory("itertools.count().__next__"),
+    "a module's counter": _with_factory("IDS.__next__", "frozen=True"),
+    "a partial": _with_factory("functools.partial(next, IDS)", "slots=True"),
+    "a lambda": _with_factory("lambda ids=itertools.count(): next(ids)"),
+    OUTSIDE: Kept(first="os.environ['GIFT'] = '3'", value="int(os.environ.get('GIFT', 0))"),
+}
+"""No checkpoint holds the last one. Only the check of the warm-up can prevent a wrong number."""
 SAVES = """
     def save(self):
         return pickle.dumps((LEVEL, self.own, self.t, self.running, self.traders))
@@ -183,6 +238,8 @@ class Study(NamedTuple):
     functions: tuple
     settings: tuple
     story: str
+    keeps: str
+    late: int
 
     @classmethod
     def of(cls, seed):
@@ -198,7 +255,7 @@ class Study(NamedTuple):
         settings += ["executor=processes", "executor.num_cpus=2"] * (rng.random() < 0.08)
         settings += ["isolation=process"] * (rng.random() < 0.04 and not kind.startswith("mesa"))
         settings += [f"check_seed={str(rng.random() < 0.3).lower()}"]
-        return cls(
+        study = cls(
             seed=seed,
             kind=kind,
             holds=holds,
@@ -210,7 +267,17 @@ class Study(NamedTuple):
             functions=functions,
             settings=tuple(settings),
             story=rng.choice(STORIES),
+            keeps=rng.choice(list(KEPT)) if rng.random() < 0.7 else "nothing",
+            late=rng.randint(max(starts[0], steps - 3), steps - 1),
         )
+        # A run that goes on from its own checkpoint is not compared with one from step 0.
+        resumes = study.story in ("more steps", "interrupted")
+        if kind == "saves itself" or (study.keeps == OUTSIDE and (resumes or study.stops_early)):
+            return study._replace(keeps="nothing")
+        has_interval = any(each.startswith("checkpoint.every") for each in settings)
+        if study.keeps != "nothing" and resumes and not has_interval:
+            return study._replace(settings=(*settings, "checkpoint.every=3"))
+        return study
 
     @property
     def is_mesa(self):
@@ -231,6 +298,8 @@ class Study(NamedTuple):
             end=f"self.own.randint(2, {self.steps})" if self.stops_early else 10**6,
             holds=holds,
             uses=uses,
+            late=self.late,
+            **{f"kept_{part}": code for part, code in KEPT[self.keeps]._asdict().items()},
             draw="self.rng.random()" if self.is_mesa else "random.random()",
             writes=self.writes,
             before=COLLECT if self.kind == "mesa first" else "pass",
@@ -352,15 +421,19 @@ def _judge_sharing(study, runs, said):
     is_plain = study.story in ("at once", "script", "a policy later") and len(study.starts) == 1
     if not is_plain or study.stops_early or "is quicker than to save" in said:
         return
-    if study.holds != "nothing":
+    if study.holds != "nothing" or study.keeps == OUTSIDE:
         if "A warm-up is not shared" not in said:
             yield Difference("unshared warm-up is not named", said)
         return
     simulated = sum(run["steps_executed"] for run in runs)
-    new_runs, warm_ups = len(runs), REPLICATES * start
+    new_runs = len(runs)
+    # The check takes one run from step 0. It takes a further one if a policy sets the old value.
+    warm_ups = [REPLICATES, REPLICATES + 1]
     if study.story == "a policy later":
-        new_runs, warm_ups = len(runs) * 2 // 3, 0
-    if simulated != (expected := warm_ups + new_runs * (study.steps - start)):
+        new_runs = len(runs) * 2 // 3
+        warm_ups = [1, 2]
+    expected = [n * start + new_runs * (study.steps - start) for n in warm_ups]
+    if simulated not in expected[: 1 if study.functions else 2]:
         yield Difference("warm-up is not shared", f"{simulated} steps, not {expected}: {said}")
 
 

@@ -146,7 +146,15 @@ def test_extension_reuses_the_runs_of_a_longer_experiment(used):
 def test_new_policy_starts_from_the_stored_warm_up(used):
     said = used.call("run", *LAST_COMMANDS["policies"].arguments[1:], "intervention.price=2,3,4")
     assert "(4 reused)" in said
-    assert "8 steps simulated, 16 shared" in said  # two seeds, with 8 of 12 steps before the change
+    # Two seeds, with 8 of 12 steps before the change. One run starts at step 0, for the check.
+    assert "16 steps simulated, 8 shared" in said
+
+
+@pytest.mark.parametrize("release", ["89b2842d"])
+def test_experiment_with_unchecked_warm_ups_says_so(used):
+    del used
+    assert any("did not check the warm-ups" in each for each in quorumlab.load("policies").warnings)
+    assert not any("warm-ups" in each for each in quorumlab.load("town").warnings)
 
 
 @pytest.mark.parametrize("release", ["0f18191e"])

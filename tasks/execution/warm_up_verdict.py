@@ -1,0 +1,43 @@
+"""What the check of a saved warm-up can find (`check_warm_up.py`), and what the user is told."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Any
+
+from quorumlab.sim_core.text.doubts import Doubt
+
+DIFFERS = Doubt(
+    "warm-up-differs",
+    "A warm-up is not shared, because a run that started from it {subjects}. So the runs were "
+    "simulated from step 0, and without checkpoints",
+    advice="Look for state that a library holds, or for numbers that the seed does not decide.",
+)
+UNCHECKED = Doubt(
+    "warm-up-unchecked", "A warm-up is not shared, because it could not be checked: {subjects}."
+)
+
+
+class Finding(Enum):
+    """What the check of one witness has shown."""
+
+    CONFIRMED = auto()
+    """The run agrees, and its policy has an effect."""
+    NO_EFFECT = auto()
+    """The run agrees, but it gives the same without its intervention."""
+    NO_WARM_UP = auto()
+    """The witness has no saved warm-up, for example because its model has ended before."""
+    DIFFERS = auto()
+    """The run does not agree, or fails."""
+    UNUSABLE = auto()
+    """The run could not start from the warm-up."""
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """A finding, with the warnings that tell the user why a warm-up is not shared."""
+
+    finding: Finding
+    warnings: tuple[Any, ...] = ()
+    """In the form in which the details of a run store them."""

@@ -1,0 +1,149 @@
+"""A saved warm-up is checked against a run from step 0, before any other run starts from it."""
+
+import random
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+from textwrap import dedent
+
+import pytest
+
+import quorumlab
+from tests.support.commands.projects import ran, write
+from tests.support.model_oracle.cases import seed_of
+
+# No checkpoint holds the environment. Only a cap that binds uses what is counted there.
+TOWN = """
+    import os, random
+
+    class Town:
+        def __init__(self, seed=0):
+            self.rng, self.cap, self.relief, self.tag = random.Random(seed), 99.0, 0.0, seed
+            self.day = 0
+
+        def step(self):
+            self.day += 1
+            os.environ["DAYS"] = os.environ.get("DAYS", "") + "x"
+            rent = 10 + self.rng.random()
+            if rent > self.cap:
+                self.relief += (rent - self.cap) * DAYS
+            with open("log.txt", "a") as file:
+                file.write(f"{self.tag} {self.cap} {self.relief}\\n" * (self.day == 12))
+
+        def metrics(self):
+            return {"relief": self.relief, "cap": self.cap}
+"""
+HIDDEN = 'len(os.environ["DAYS"])'
+SWEEP = ("-m", "--model", "town.py:Town", "intervention.step=8", "check_seed=false")
+DIFFERS = "A warm-up is not shared, because a run that started from it ended with relief"
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def by_hand(replicate, cap, steps=12):
+    rng = random.Random(seed_of(1, replicate))
+    rents = [10 + rng.random() for _ in range(steps)]
+    relief = 0.0
+    for day, rent in enumerate(rents, 1):
+        if day > 8 and rent > cap:
+            relief += (rent - cap) * day
+    return relief
+
+
+def sweep(caps, *words, steps=12, name=None):
+    values = ",".join(map(str, caps))
+    words += (f"simulation.steps={steps}", f"intervention.cap={values}")
+    done = ran(*SWEEP, *words, name=name)
+    assert done.values("relief") == [by_hand(r, cap, steps) for cap in caps for r in (0, 1)]
+    return done
+
+
+def shared(done):
+    return sum(run["steps_shared"] for run in done.runs)
+
+
+@pytest.mark.parametrize("caps", [(5, 6, 50), (5, 50, 6), (50, 40, 30, 5), (5, 30, 40, 50)])
+def test_lost_state_gives_no_wrong_number_wherever_the_policies_with_an_effect_stand(caps):
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
+    done = sweep(caps)
+    assert any(DIFFERS in warning for warning in done.warnings)
+    # The user's folder has one right row of each run, and none of the check.
+    rows = [f"{seed_of(1, r)} {cap} {by_hand(r, cap)}" for cap in caps for r in (0, 1)]
+    assert sorted(Path("log.txt").read_text().splitlines()) == sorted(rows)
+
+
+def test_policies_that_were_not_tried_share_nothing_if_no_tried_one_has_an_effect():
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
+    done = sweep((60, 50, 5, 40))
+    assert any("it could not be checked" in warning for warning in done.warnings)
+
+
+def test_difference_is_stored_and_no_longer_run_goes_on_from_a_checkpoint():
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
+    sweep((5, 6), "checkpoint.every=2", name="short")
+    assert any(DIFFERS in warning for warning in quorumlab.load("short").warnings)
+    longer = sweep((5, 6), "checkpoint.every=2", steps=20)
+    assert [run["resumed_from_step"] for run in longer.runs] == [0] * 4
+
+
+def test_warm_up_of_an_earlier_experiment_is_checked_too():
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
+    sweep((50,))
+    later = sweep((5,))
+    assert shared(later) == 0
+    assert any(DIFFERS in warning for warning in later.warnings)
+
+
+def test_sound_warm_up_is_shared_and_an_experiment_checks_it_only_once():
+    write({"town.py": TOWN.replace("* DAYS", "* self.day")})
+    first = sweep((50, 5, 6), "executor=processes", "executor.num_cpus=2", name="e")
+    assert (shared(first), first.warnings) == (4 * 8, [])
+    assert shared(sweep((50, 5, 6, 7), name="e")) == 2 * 8
+
+
+def test_run_that_fails_only_from_the_saved_warm_up_is_simulated_from_its_start():
+    failing = f"* range(9, 99)[{HIDDEN} - 9 if {HIDDEN} > 8 else 99]"
+    write({"town.py": TOWN.replace("* DAYS", failing)})
+    (warning,) = sweep((5, 6)).warnings
+    assert "a run that started from it failed" in warning
+    assert "IndexError" in warning
+
+
+def test_short_warm_up_does_not_vouch_for_a_longer_one():
+    write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN} * (self.day > 8)")})
+    words = ("simulation.steps=12", "intervention.step=2,8", "intervention.cap=5,6")
+    done = ran(*SWEEP[:3], *words, "check_seed=false")
+    assert done.values("relief") == 2 * [by_hand(r, cap) for cap in (5, 6) for r in (0, 1)]
+
+
+def as_if_of_0_6():
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        ledger.execute("UPDATE summary SET details = json_remove(details, '$.checkpoint_format')")
+
+
+@pytest.mark.parametrize(("imports", "n_reused"), [("", 2), ("import dataclasses", 0)])
+def test_extended_run_of_an_earlier_release_is_reused_unless_its_code_is_at_risk(imports, n_reused):
+    write({"town.py": imports + dedent(TOWN).replace("* DAYS", "")})
+    words = ("--model", "town.py:Town", "checkpoint.every=2", "check_seed=false")
+    ran(*words, "simulation.steps=4", name="old")
+    ran(*words, "simulation.steps=6", name="old")
+    ran(*words, "simulation.steps=6", "experiment.seed=2")
+    as_if_of_0_6()
+    assert f"({n_reused} reused)" in ran(*words, "simulation.steps=6").said
+    assert "(2 reused)" in ran(*words, "simulation.steps=6", "experiment.seed=2").said
+    assert "(2 reused)" in ran(*words, "simulation.steps=6", name="old").said
+
+
+def test_unchecked_runs_of_an_earlier_release_stay_in_their_experiment_and_the_advice_works():
+    write({"town.py": TOWN.replace("* DAYS", "* self.day")})
+    sweep((5, 6), name="old")
+    as_if_of_0_6()
+    again = sweep((5, 6), name="old")
+    assert "(4 reused)" in again.said
+    assert "did not check the warm-ups" in again.said
+    assert "(0 reused)" in sweep((5, 6)).said
+    advised = sweep((5, 6), "fresh=true", "experiment.keep_old=true", name="old")
+    assert "did not check the warm-ups" not in advised.said
