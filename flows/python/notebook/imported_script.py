@@ -41,6 +41,7 @@ from quorumlab.flows.python.imported.sources import (
 )
 from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.definitions import globals_in
+from quorumlab.flows.python.notebook.left_state import is_changed_by
 from quorumlab.flows.python.notebook.lookups import (
     is_of_own_module,
     module_of,
@@ -73,6 +74,7 @@ WRITING = frozenset(
 """With these, the top of a script acts outside its process."""
 READING = frozenset(
     {"print", "pprint", "len", "str", "repr", "format", "dumps", "info", "debug", "isinstance"}
+    | {"batch_run", "timeit"}
     | {"sum", "any", "all", "mean", "fmean", "median", "std", "stdev", "var", "count", "describe"}
     | {"quantile", "quantiles", "percentile", "plot", "hist", "histplot", "scatter", "imshow"}
 )
@@ -281,7 +283,9 @@ class ImportedScript:
         """Return the arguments and the object of a call, as far as it certainly leaves them alone."""
         callee = value_at(call.func, self.cells.variables)
         if self.cells.has_defined(callee) or is_of_own_module(callee):
-            return []
+            model = self.cells.variables.get(self.name)  # as in `sweep(Town)`
+            models = [each for each in call.args if word_of(each) == self.name]
+            return [] if models and is_changed_by(call, model, self.cells) else models
         given = [*call.args, *([call.func.value] if isinstance(call.func, ast.Attribute) else [])]
         if word_of(call.func) in SELECTING:
             return list(filter(self._is_flat, given))

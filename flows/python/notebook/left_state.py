@@ -63,6 +63,8 @@ CHANGING_FUNCTIONS = ("next", "heappush", "heappop", "shuffle", "insort", "setat
 """These change their first argument."""
 NOT_CALLING = ("builtins", "functools", "inspect", "IPython", "quorumlab")
 """The functions of these packages are given a model without calling it in this process."""
+MAX_DEPTH = 15
+"""Longer chains of calls are not followed, or reading them could exhaust Python's stack."""
 TIMING_MAGICS = ("time", "timeit", "prun")
 
 
@@ -102,6 +104,8 @@ class Scope:
     """False in a branch, where a reset may not happen."""
     last_line: int = sys.maxsize
     """The line that is being executed now, if these statements are on the call stack."""
+    depth: int = 0
+    """How many calls lead here."""
 
     def is_running(self, node: ast.stmt | ast.expr) -> bool:
         """Return whether a node contains the line that is being executed."""
@@ -162,7 +166,7 @@ class Reader:
         frames = self.cells.frames if line == scope.last_line else []
         frame = next((each for each in frames if each.f_code is code), None)
         key = function, frame is None, *(id(each and each.value) for each in given.values())
-        if not self._is_users(function) or key in self._followed:
+        if not self._is_users(function) or key in self._followed or scope.depth > MAX_DEPTH:
             return
         self._followed.add(key)
         nodes = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
@@ -171,7 +175,7 @@ class Reader:
         node = nodes[-1]
         assert isinstance(node, (*FUNCTIONS, ast.Lambda))
         local = _local_names(function, given)
-        inner = Scope(function.__globals__, local, scope.is_certain)
+        inner = Scope(function.__globals__, local, scope.is_certain, depth=scope.depth + 1)
         if frame is not None:
             local |= {name: Known(value, name) for name, value in frame.f_locals.items()}
             inner = replace(inner, last_line=frame.f_lineno)
@@ -287,7 +291,7 @@ class Reader:
                 known = self._known(owner, scope, is_read=is_read)
                 if known is None and is_read:
                     self.attributes.add(name)
-                return known and self._attribute(known, name, is_read=is_read)
+                return known and self._attribute(known, name, scope, is_read=is_read)
             case ast.Subscript(owner, key):
                 self._use(key, scope)
                 known = self._known(owner, scope, is_read=is_read)
@@ -299,7 +303,7 @@ class Reader:
                     self._use(child, scope)
         return None
 
-    def _attribute(self, known: Known, name: str, *, is_read: bool) -> Known | None:
+    def _attribute(self, known: Known, name: str, scope: Scope, *, is_read: bool) -> Known | None:
         if known.is_instance and (id(known.value), name) in self._of_instances:
             return None
         value = attribute_of(known.value, name)
@@ -308,7 +312,7 @@ class Reader:
         if is_data or isinstance(known.value, ModuleType):
             return self._step(known, name, value, label, is_read=is_read)
         if isinstance(value, property) and self._is_users(value.fget):
-            self.follow(Known(value.fget, label), {0: known}, Scope({}, is_certain=False))
+            self.follow(Known(value.fget, label), {0: known}, replace(scope, is_certain=False))
             return None
         return known  # such as `table.loc`, which leads to the object's content
 
@@ -340,7 +344,7 @@ class Reader:
         arguments |= {each.arg or "**": self._known(each.value, scope) for each in node.keywords}
         owner, callee = self._callee(node.func, scope)
         line = scope.last_line if scope.is_running(node) else 0
-        if callee and callee.value is self.model:
+        if callee and self._is_model(callee):
             self._note_call()
         elif callee and any(map(self._is_users, [callee.value, *functions_in(callee.value)])):
             self.follow(callee, _bound(owner, callee.value, arguments), scope, line)
@@ -373,7 +377,7 @@ class Reader:
         name = word_of(node.func)
         package = module_of(callee and callee.value).partition(".")[0]
         for known in filter(None, arguments.values()):
-            if known.value is self.model and (package not in NOT_CALLING or name == "map"):
+            if self._is_model(known) and (package not in NOT_CALLING or name == "map"):
                 self._note_call()  # as by `mesa.batch_run(Town)`
             if not known.is_instance and _slot(known.value, ANY) not in self.resets:
                 self.reads.add(_slot(known.value, ANY))
@@ -385,12 +389,19 @@ class Reader:
                     self.block(parsed(text).body, replace(scope, last_line=sys.maxsize))
         if owner is None or owner.is_instance:
             return
+        if self._is_model(owner):
+            self._note_call()
+        elif self.model is UNKNOWN and isinstance(owner.value, type):  # as `Wolf.create_agents()`
+            self.follow(owner, {}, replace(scope, is_certain=False))
         if name in RESETTING:
             self._set(owner, ANY, owner.label, scope)
         elif ADDING.fullmatch(name) or TAKING.fullmatch(name):
             self._change(owner)
         if not ADDING.fullmatch(name) and _slot(owner.value, ANY) not in self.resets:
             self.reads.add(_slot(owner.value, ANY))
+
+    def _is_model(self, known: Known) -> bool:
+        return self.model is not UNKNOWN and known.value is self.model and not known.is_instance
 
     def _note_call(self) -> None:
         self.is_model_called = True
@@ -430,6 +441,13 @@ def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]
     return LeftState(
         changes, [c for c in changes if reader.has_read(c) and not _is_reset(c, clean)]
     )
+
+
+def is_changed_by(call: ast.Call, model: object, cells: Cells) -> bool:
+    """Return whether a call of a user's function changes a class that it is given as the model."""
+    reader = Reader(cells, model)
+    reader.block([call], Scope(cells.variables))
+    return any(holder == id(model) for each in reader.changes.values() for holder, _ in each.way)
 
 
 def _is_reset(change: Change, resets: set[Slot]) -> bool:

@@ -99,6 +99,8 @@ STATES = {
     "counts": "import collections\ncounts = collections.Counter()\ndef f():\n counts.update('a')\n return counts['a']",
     "A.made": "class A:\n made = 0\n def __init__(self): type(self).made += 1\ndef f(): return A().made",
     "A.every": "class A:\n every = []\n def __init__(self): self.every.append(1)\ndef f():\n A()\n return len(A.every)",
+    "Person.n": "import argparse\nclass Person(argparse.Namespace):\n n = 0\n def __init__(self):\n  self.__setattr__('me', id(self))\n  Person.n += 1\ndef f(): return Person().n",
+    "Row.n": "class Row(dict):\n n = 0\n def __init__(self): Row.n += 1\ndef f():\n Row.fromkeys('a')\n return Row.n",
     "ids": "import itertools\nids = itertools.count(1)\ndef f(): return next(ids)",
     "stats.seen": "class S:\n def add(self): self.seen += 1\nstats = S()\nstats.seen = 0\ndef f():\n stats.add()\n return stats.seen",
     "heap": "import heapq\nheap = []\ndef push(to): heapq.heappush(to, 1)\ndef f():\n push(heap)\n return len(heap)",
@@ -113,6 +115,7 @@ WITHOUT_STATE = {
     "assigned first": "n = 0\ndef f():\n global n\n n = 0\n n += 1\n return n",
     "reset by a helper": "class A: n = 0\ndef reset(): A.n = 0\ndef f():\n reset()\n A.n += 1\n return A.n",
     "cleared last": "L = []\ndef f():\n L.append(1)\n n = len(L)\n L.clear()\n return n",
+    "recursive": "L = []\ndef g(n): return n and g(n - 1)\ndef f():\n L.clear()\n L.append(g(3))\n return len(L)",
     "only written": "log, n = [], 0\ndef f():\n global n\n n += 1\n log.append(1)\n return 1",
     "overwritten": "P = {'a': 0, 'b': 0}\ndef f():\n P['a'] = 1\n return sum(P.values())",
     "own copy": "P = {'a': 0}\ndef f():\n own = dict(P)\n own['a'] += 1\n return own['a']",
@@ -271,6 +274,21 @@ def test_harmless_pilot_call_gets_no_warning(name):
 def test_state_in_cells_is_named_if_a_call_has_left_it(notebook, cells, is_left):  # noqa: F811
     swept = sweep(notebook(STATES["waits"], *cells))
     assert (swept.result, swept.left_state) == ((2, ["waits"]) if is_left else (1, []))
+
+
+@pytest.mark.parametrize(
+    ("body", "is_imported"),
+    [
+        ("model()", True),
+        ("model.n = 2", False),
+        ("model.L.append(1)", False),
+        ("setattr(model, 'n', 2)", False),
+    ],
+)
+def test_class_may_be_given_to_a_function_that_leaves_it_alone(body, is_imported):
+    top = f"class f:\n n, L = 1, []\n def __new__(cls): return cls.n + len(cls.L)\ndef use(model): {body}"
+    swept, by_hand = script(top, "use(f)")
+    assert swept == (by_hand, is_imported, [])
 
 
 def test_call_after_the_sweep_is_no_pilot_call():
