@@ -41,6 +41,7 @@ WAYS_OUT = {
     "script": f"A script's parameters are its constants. For arguments, use --model 'python FILE --NAME {{NAME}}'. {IN_A_FILE}",
     "command": f"A command takes parameters in braces, as in {{NAME}}. {IN_A_FILE}. For the constants of a Python script, use --model FILE.py",
 }
+TEXT_FOR_FUNCTION = "text-for-function"
 
 
 class Call(NamedTuple):
@@ -64,9 +65,15 @@ def given_parameters(given: Any) -> Values:
 
 
 def recorded(
-    settings: ExternalSettings, signature: Values, kind: str, seeds: Sequence[str]
+    settings: ExternalSettings,
+    signature: Values,
+    kind: str,
+    seeds: Sequence[str],
+    way_out: str | None = None,
 ) -> Values:
     """Return the parameters to store with an experiment: the given ones and the plain defaults.
+
+    `way_out` is the advice for an unknown parameter, if the caller knows where it belongs.
 
     Raises:
         ConfigurationError: a parameter is unknown.
@@ -76,10 +83,12 @@ def recorded(
             settings.parameters | dict.fromkeys(settings.classes), signature, settings.program
         )
     except ConfigurationError as error:
-        if error.code == "misspelt-parameter" or settings.parameter_file or settings.templates:
+        has_files = settings.parameter_file or settings.templates
+        if way_out is None and (error.code == "misspelt-parameter" or has_files):
             raise
+        advice = way_out or WAYS_OUT.get(kind, IN_A_FILE)
         raise ConfigurationError(
-            error, code=error.code, subjects=error.subjects, advice=WAYS_OUT.get(kind, IN_A_FILE)
+            error, code=error.code, subjects=error.subjects, advice=advice
         ) from error
     defaults = dict.fromkeys(signature.get("needed", [])) | signature.get("parameters", {})
     return dict(_merged(reduce(_without, seeds, defaults), settings.parameters))
@@ -178,13 +187,24 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
                 "For the number, write .inf in a YAML file, and inf without quotes in an override"
             )
             warnings.append(Doubt("text-for-number", text, (key,), advice))
-        if is_text and name in owner.get("callables", ()):
+        if is_text and name in owner.get("callables", ()) and name not in settings.classes:
             text = f"{key} is the text {{subject}}, but its default is a function or class."
-            warnings.append(Doubt("text-for-function", text, (repr(value),)))
+            advice = _by_name(name, value, owner) if owner is signature else ""
+            warnings.append(Doubt(TEXT_FOR_FUNCTION, text, (repr(value),), advice))
         doubt = _doubt(name, owner, words)
         if doubt:
             doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
     return Call(given, warnings, doubts)
+
+
+def _by_name(parameter: str, value: str, signature: Values) -> str:
+    """Return the settings that pass a function by its name. It is probably beside the default."""
+    module = signature["callables"][parameter] or "MODULE"
+    place = value if ":" in value else f"{module}:{value}"
+    return (
+        f"To pass one by its name, set classes.{parameter}=pkgutil:resolve_name "
+        f"parameters.{parameter}={place}"
+    )
 
 
 def takes_text(maker: str) -> bool:

@@ -33,7 +33,7 @@ from .libraries import library_versions, may_use_numpy
 from .messages import Description, Request, Response
 from .protocol import PRINTED, Unusable, Values, doubt, is_own_file
 from .reading.attributes import named_attributes
-from .reading.report import Report, number_of
+from .reading.report import Report, listed, number_of
 from .reading.text import ResultFile, read_printed
 
 FROM_VARIABLES = doubt(
@@ -101,9 +101,12 @@ class PythonScript:
         source = None
         if not metrics and file is None:
             computed = _computed_numbers(module, request["constants"])
+            advice = _about_dictionaries(module)
             if computed:
                 metrics, source = report.flatten(computed), "held"
-                report.warn(FROM_VARIABLES)
+                report.warn(FROM_VARIABLES | {"advice": advice or FROM_VARIABLES["advice"]})
+            elif advice:
+                raise Unusable(f"{self.target} reported no number. {advice}")
         if not metrics:
             raise Unusable(
                 f"{self.target} reported no number. Print lines such as 'wait: 2.5', or name its "
@@ -190,6 +193,31 @@ def first_libraries(tree: ast.Module) -> Iterator[str]:
             ):
                 return
             yield name
+
+
+def _about_dictionaries(module: types.ModuleType) -> str:
+    """Return how to read the dictionaries with numbers at a script's top level, if it has any.
+
+    They are not read unasked, because they hold settings as often as results.
+    """
+    names = [
+        name
+        for name, value in vars(module).items()
+        if name[0] != "_" and isinstance(value, dict) and _has_numbers(value)
+    ]
+    if not names:
+        return ""
+    return (
+        f"If its results are in a dictionary ({listed(names)}), name that, "
+        f"as in collect.attributes=[{names[-1]}]"
+    )
+
+
+def _has_numbers(dictionary: Values) -> bool:
+    try:
+        return bool(Report().flatten(dictionary, has_series=True))
+    except Unusable:  # two of its numbers have the same name
+        return True
 
 
 def _computed_numbers(module: types.ModuleType, constants: list[str]) -> Values:

@@ -161,7 +161,7 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
         if typing.get_origin(each.annotation) is typing.Literal and is_plain(options):
             found.setdefault("choices", {})[name] = options
         if callable(each.default) and each.default is not EMPTY:
-            found.setdefault("callables", []).append(name)
+            found.setdefault("callables", {})[name] = getattr(each.default, "__module__", None)
         if kind.__name__ in SEED_TYPES:
             found["generators"][name] = SEED_TYPES[kind.__name__]
         if _is_unlike_a_seed(each.default, annotated):
