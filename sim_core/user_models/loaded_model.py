@@ -48,6 +48,7 @@ from quorumlab.sim_core.user_models.shared_libraries import (
     LibraryServer,
 )
 from quorumlab.sim_core.user_models.signatures import signature_of
+from quorumlab.sim_core.user_models.slow_import import SlowImport
 from quorumlab.sim_core.user_models.spare import Spare
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
@@ -114,8 +115,10 @@ class LoadedModel:
         self.library_process: LibraryProcess | None = None
         """The process behind `libraries`, if this object has started it."""
 
-    def process(self) -> ModelProcess:
+    def process(self, *, reports_slow_import: bool = False) -> ModelProcess:
         """Return the process, ready for a run in an unchanged copy.
+
+        Only the driver reports a slow import, or every worker would repeat the message.
 
         Raises:
             ModelFailed: the model cannot be loaded, or has other libraries than its version.
@@ -127,7 +130,8 @@ class LoadedModel:
             self.checkout.edit(self._for_import)
             began = time.monotonic()
             spare, self._spare, had_libraries = self._spare, None, self.libraries
-            self._process, self.is_clean = self._start(spare), False
+            self._process = self._start(spare, reports_slow_import=reports_slow_import)
+            self.is_clean = False
             self.description = self._process.description
             ahead = spare or had_libraries  # a new interpreter would need their time too
             self.start_seconds = time.monotonic() - began + (ahead.import_seconds if ahead else 0)
@@ -343,15 +347,17 @@ class LoadedModel:
             server,
         )
 
-    def _start(self, spare: Spare | None) -> ModelProcess:
+    def _start(self, spare: Spare | None, *, reports_slow_import: bool) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
         self._inherited = dict(os.environ)
         process = spare.resume(self._conditions()) if spare else self._forked_process()
         process = process or self._new_process({})
+        poll = SlowImport(process.stack, version.root) if reports_slow_import else lambda: None
         try:
-            found = process.description["libraries"]
+            process.describe(poll)
         except ModelFailed as error:
             raise ModelFailed(self.explained(error)) from error
+        found = process.description["libraries"]
         if signatures := process.description.get("signatures"):
             process.description["signatures"] = self._portable(signatures, is_default=False)
         if advice := process.description.get("step_advice"):

@@ -91,7 +91,7 @@ def described(loaded: LoadedModel) -> Description:
         ConfigurationError: the model cannot be loaded.
     """
     try:
-        return loaded.process().description
+        return loaded.process(reports_slow_import=True).description
     except ModelFailed as error:
         advice = f"\nThe model runs in {loaded.python or sys.executable}. Use --python to choose another interpreter"
         is_missing = "ModuleNotFoundError" in str(error)

@@ -32,7 +32,7 @@ import time
 import weakref
 from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress
-from functools import cached_property, partial
+from functools import partial
 from pathlib import Path
 from typing import Any, cast
 
@@ -94,6 +94,7 @@ class ModelProcess:
         self._first_mb = self._growth_mb = 0.0
         self._is_answering = self._is_closed = False
         self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
+        self.description: Description = {}
         self.has_crashed = False
         """Whether a signal that we did not send has ended the process during a request."""
         self.was_killed = False
@@ -127,7 +128,7 @@ class ModelProcess:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
         assert self._process.stdout is not None
         copy = str(own_folder.parent)
-        self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
+        self.stack = partial(stack_below, self._process.pid, position / STACK, copy)
         self._answers = select.poll()
         self._answers.register(self._process.stdout, select.POLLIN)
 
@@ -152,19 +153,18 @@ class ModelProcess:
         is_idle = self._process.poll() is None and not self._is_answering
         return is_idle and self._growth_mb <= MAX_GROWTH_MB
 
-    @cached_property
-    def description(self) -> Description:
-        """The model's description. Request it first: it imports the model.
+    def describe(self, poll: Callable[[], None]) -> None:
+        """Import the model and keep its `description`. This must come before any run.
 
         Raises:
             ModelFailed: the model cannot be loaded.
         """
         try:
-            (description,) = self.ask({}, lambda: None)
+            (description,) = self.ask({}, poll)
         except ModelFailed:
             self.close()  # it holds half of an import
             raise
-        return cast("Description", description)
+        self.description = cast("Description", description)
 
     def await_pause(self, *, is_sent: bool = False) -> Response | None:
         """Let a process go on to its next pause in the model's import, and return what it says there.
@@ -213,7 +213,7 @@ class ModelProcess:
                 self._is_answering = not finished
                 if "error" in response:
                     raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
-                yield self._without_printed_secrets(response) if finished else response
+                yield self._without_reported_secrets(response) if finished else response
                 if finished and request.get("isolation") == "none":
                     self._first_mb = self._first_mb or response["rss_mb"]
                     self._growth_mb = response["rss_mb"] - self._first_mb
@@ -228,17 +228,19 @@ class ModelProcess:
             raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
         except RunFailed:
             if not finished and self._process.poll() is None:
-                self.last_stack = self._stack()
+                self.last_stack = self.stack()
             raise
         finally:
             if not finished:
                 self.close()
 
-    def _without_printed_secrets(self, last: Any) -> Any:
-        """Return a last response. The words before a printed number have become the name of a metric."""
+    def _without_reported_secrets(self, last: Any) -> Any:
+        """Return a last response without secrets in its categories, or in names that come from printed words."""
+        hide = self._without_secrets
+        if "categories" in last:
+            last["categories"] = {name: hide(value) for name, value in last["categories"].items()}
         if not self._output.size():
             return last
-        hide = self._without_secrets
         for key in last.keys() & {"metrics", "series", "units"}:
             last[key] = {hide(name) if " " in name else name: v for name, v in last[key].items()}
         for warning in last.get("warnings", ()):
@@ -312,7 +314,7 @@ class ModelProcess:
 
     def look(self) -> Look:
         """Say where the current run stands. Any thread may ask."""
-        return Look(self.step, self._stack, self._output.news())
+        return Look(self.step, self.stack, self._output.news())
 
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
