@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.analysis.categories import categories_of
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
 from quorumlab.sim_core.errors import UserError
@@ -19,7 +20,7 @@ OF_A_TABLE = ("replicate", "step", "agent_type")
 def batch_rows(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Row]:
     """Yield a row for each finished run and agent: at the last step, or as `collect.every` says.
 
-    A run that has collected nothing gives its metrics.
+    A run that has collected nothing gives its metrics and categories.
 
     Raises:
         UserError: a model has collected several times in a step, and only some collections are kept.
@@ -36,7 +37,7 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
             continue
         of_model, of_agents, settings = model.of(run), agents.of(run), _settings(run)
         steps = sorted({*of_model, *of_agents}) or [run.steps]
-        metrics = {} if of_model or of_agents else run.metrics
+        metrics = {} if of_model or of_agents else _results(run, settings)
         every, last = run.config.get("collect", {}).get("every") or 0, max(of_agents, default=0)
         if every > 1 and any(step < last and step not in of_agents for step in of_model):
             raise UserError(
@@ -48,6 +49,13 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
             row |= of_model[step][-1] if step in of_model else metrics
             for agent in of_agents.get(step) or [{}]:
                 yield run, row | {"AgentID" if k == "agent" else k: v for k, v in agent.items()}
+
+
+def _results(run: RunRecord, settings: Row) -> Row:
+    """Return the metrics, and then the categories whose names are free."""
+    taken = {"RunId", "iteration", "Step", *settings, *run.metrics}
+    categories = {name: value for name, value in categories_of(run).items() if name not in taken}
+    return {**run.metrics, **categories}
 
 
 def _settings(run: RunRecord) -> Row:

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.categories import categories_of, category_names
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.state_counts import with_zero_counts
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -35,7 +37,7 @@ LONG_TEXT = 64
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return a row per run: identity, the point's values, drawn values, seed, state, metrics."""
+    """Return a row per run: identity, the point's values, drawn values, seed, state, metrics, categories."""
     import pandas as pd
 
     shapes = dict.fromkeys(
@@ -54,6 +56,11 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
         readers |= {name: attrgetter(name) for name in middle}
         readers |= {PREFIX + m if m in taken else m: partial(_metric, m) for m in metrics}
         readers["error"] = attrgetter("error")
+    for name in category_names(records):
+        column = PREFIX + name if name in taken else name
+        while column in readers:  # such as the code of an `IntEnum`
+            column += ".name"
+        readers[column] = partial(_category, name)
     columns = {}
     for name, read in readers.items():  # only one column at a time consists of Python's objects
         values = list(map(read, records))
@@ -71,6 +78,10 @@ def _setting(key: str, record: RunRecord) -> Any:
 
 def _metric(name: str, record: RunRecord) -> float | None:
     return record.metrics.get(name, ABSENT)
+
+
+def _category(name: str, record: RunRecord) -> str | None:
+    return categories_of(record).get(name)
 
 
 def _in_one_type(values: list[Any]) -> list[Any]:
@@ -177,7 +188,8 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     found: dict[str, array[float]] = {}
     n_rows = 0
     for run, series in read_series(ledger, horizons):
-        for name, values in converted_series(series, records[run].scales).items():
+        complete = with_zero_counts(series, records[run].details)
+        for name, values in converted_series(complete, records[run].scales).items():
             _filled_up(found.setdefault(name, array("d")), n_rows).frombytes(values.tobytes())
         numbers.append(run)
         lengths.append(max(map(len, series.values()), default=0))

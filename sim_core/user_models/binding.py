@@ -67,6 +67,8 @@ class FirstLook(Frozen):
     """Whether the code that the steps have loaded can clear `running`. None in older trials."""
     has_dictionaries: Added[bool | None] = None
     """Whether the model reports nothing, but has dictionaries. None in older trials."""
+    has_states: Added[bool | None] = None
+    """Whether a variable of agents is an enum or one of a few strings. None in older trials."""
 
     @property
     def has_missed_dictionaries(self) -> bool:

@@ -52,6 +52,7 @@ from quorumlab.sim_core.user_models.model_process.checkpoints.earlier_format imp
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.outputs import NOT_KEPT, Collected, RunFolder
+from quorumlab.sim_core.user_models.parameters import TEXT_FOR_FUNCTION
 from quorumlab.sim_core.user_models.pool import loaded_model_of
 from quorumlab.sim_core.user_models.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.user_models.resuming import (
@@ -333,6 +334,10 @@ class ExternalRun(SeparateProcess):
             details["doubts"] = {key: each.to_json() for key, each in self._call.doubts.items()}
         if units := done.get("units"):
             details["units"] = {stored_name(name): unit for name, unit in units.items()}
+        if categories := done.get("categories"):
+            details["categories"] = categories
+        if states := done.get("states"):
+            details["states"] = states
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
         outputs = collected.outputs.entries if collected.outputs else ()
@@ -424,6 +429,8 @@ class ExternalRun(SeparateProcess):
             yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
         if self._seed >= 2**31 and (not self._binding.is_python or "Overflow" in error):
             yield "If the seed is too large for the model, as for R or Java, set seed_type=int31"
+        if "'str' object" in error:
+            yield from (str(each) for each in self._call.warnings if each.code == TEXT_FOR_FUNCTION)
         if "'dict' object has no attribute" in error:
             yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
         if "'float' object cannot be interpreted as an integer" in error:

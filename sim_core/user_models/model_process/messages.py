@@ -83,6 +83,8 @@ class Response(TypedDict, total=False):
     changed: list[str]  # by its intervention
     series: dict[str, list[float]]
     units: dict[str, str]
+    categories: dict[str, str]  # see `reading.categories`
+    states: dict[str, list[str]]
     source: str | None  # where the metrics were found
     last_collected: Values
     records: Values  # tables, see `reading.columns`

@@ -78,6 +78,20 @@ def trial_of(
     return tried.get(key) or next(reversed(tried.values()))
 
 
+def shows_states(
+    settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
+) -> bool:
+    """Return whether a new trial finds states of agents. It serves all points that read the same."""
+    binding = binding_of(settings)
+    parameters = _with_factors(settings.parameters, experiment)
+    settings = settings.model_copy(update={"parameters": parameters})
+    if missing(loaded.call(settings), binding, loaded.signature(settings)):
+        return False
+    key = f"states {loaded.checkout.version.code} {settings.program} {settings.collect.attributes}"
+    trial = current_planning_cache().once(key, lambda: _try_out(settings, loaded, experiment))
+    return bool(trial.has_states)
+
+
 def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
     """Return parameters with a value for each factor that will vary: the first, or a typical one."""
     first = {}

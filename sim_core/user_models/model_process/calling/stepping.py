@@ -48,6 +48,7 @@ from ..reading.attributes import (
     unread_attributes,
     values_now,
 )
+from ..reading.categories import StateCounts
 from ..reading.collections_log import catch_up, clock_of, notes_of
 from ..reading.collectors import Collector, collectors_of, newest, random_state, undisturbed
 from ..reading.kept_tables import Table
@@ -100,6 +101,8 @@ class Stepper:
         held = [*getattr(model, "__dict__", {}).values(), simulator]
         self.simulator = next((each for each in held if _drives(each, model)), None)
         self.report = Report()
+        if "states" in binding.get("corrections", ()):
+            self.report.counts = StateCounts()
         self.length = 0
         """Steps that the model has taken."""
         self.collectors: list[Collector] = []
@@ -152,10 +155,11 @@ class Stepper:
             if returned is not None and is_boolean(returned) and returned not in self.signals:
                 self.signals.append(bool(returned))
         self.length += 1
+        self.report.begin_step()
         self.reported = self._reported()
         collectors = self.find_collectors()
         if self.reported and not collectors:
-            return self.reported
+            return self.report.with_counts(self.reported)
         is_declared = "*" in self.read_again
         collected = {
             each.name: each.after_step(
@@ -163,7 +167,7 @@ class Stepper:
             )
             for each in collectors
         }
-        return self._metrics(collected)
+        return self.report.with_counts(self._metrics(collected))
 
     def _advance_mesa(self) -> None:
         """Let one unit of time pass. Mesa 4 records after each `run_for`, also what is not due."""
@@ -185,6 +189,7 @@ class Stepper:
         metrics = self._metrics(
             {each.name: each.final(may_read_again=self.may_read_again) for each in collectors}
         )
+        metrics = self.report.with_counts(metrics)
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
         if self.falls_back:
@@ -208,7 +213,9 @@ class Stepper:
         own = {
             c.name: newest(c.collector if c in self.behind else c.current) for c in self.collectors
         }
-        earlier = self._metrics(own)
+        categories = dict(self.report.categories)
+        earlier = self.report.with_counts(self._metrics(own))
+        self.report.categories = categories  # those of the final metrics
         return {k: v for k, v in earlier.items() if math.isfinite(v) and v != final.get(k, v)}
 
     def tables(self) -> Iterator[tuple[str, Table]]:

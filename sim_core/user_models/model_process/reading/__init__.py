@@ -20,14 +20,15 @@ The order of events
    a step, `calling/stepping.py` chooses among `metrics()`, `collectors`, `recorders` and
    `attributes`. `text` reads printed text and result files, with `tables` for tables in text,
    `cell_rules` for decimal signs and totals, and `units`.
-2. `report` flattens the values into metrics and series, and gathers the run's warnings.
+2. `report` flattens the values into metrics and series, and gathers the run's warnings. Strings and
+   enums go to `categories`.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and
    agents, from the notes that `collections_log` and `collected_agents` have taken. `kept_tables`
    finds those in other values and applies the limits, and `columns` encodes them.
 4. `Report.done` makes the last response. A warning names the values that were not kept.
 
 For example, a function returns `{"wait": {"mean": 2}, "queue": [1, 3], "city": "Rome"}`. The run
-has the metrics `wait.mean` = 2 and `queue` = 3, the series `queue`, and a warning about `city`.
+has the metrics `wait.mean` = 2 and `queue` = 3, the series `queue`, and the category `city`.
 
 `mesa_names` says what happens if a version of Mesa lacks a private name that is needed here.
 

@@ -82,8 +82,7 @@ def newest(collector: Any) -> Values:
             label = f"{prefix}{name}"
             # A model reporter of the same name keeps that name.
             label = f"agents.{label}" if label in values else label
-            is_text = bool(rows) and type(rows[0][column]) is str
-            values[label] = summarise([row[column] for row in (rows[:1] if is_text else rows)])
+            values[label] = summarise([row[column] for row in rows])
     return values
 
 

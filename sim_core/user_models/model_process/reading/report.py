@@ -4,7 +4,8 @@ Each run has one `Report`. `Report.flatten` takes a value apart: dictionaries, d
 tuples and labelled objects of pandas give dotted names, and a list of records gives a series for
 each field. A value without a name is called `result`. `None` is an undefined number, and a text
 such as "500 ms" is a number with a unit. Anything else is noted in `dropped`, and `Report.done`
-warns of it unless a table has kept it.
+warns of it unless it is kept in another way: in a table, as a category, or as counts of agents
+(`categories.py`). A member of an `IntEnum` is both a number and a category.
 
 A list counts as a series only for a model that runs in one call (`has_series`). The metrics of a
 stepped model are read after every step, and quorumlab makes the series from those.
@@ -16,17 +17,30 @@ import dataclasses
 import math
 from collections import deque
 from collections.abc import Iterator, Sequence
+from enum import Enum
 from numbers import Real
 from typing import Any
 
 from ..messages import Response
 from ..protocol import MAX_LISTED, Unusable, Values, doubt
+from .categories import StateCounts, count_states, name_of
 from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
 
 MAX_DEPTH = 5
 MAX_NESTED = 200
 """Entries of a nested mapping. A larger one is data, not a set of metrics."""
 MAX_SERIES = 1_000_000
+MAX_CATEGORIES = 50
+"""The details of each run hold its categories, so their number is limited."""
+
+
+class Summary(dict):  # type: ignore[type-arg]
+    """Mean, minimum and maximum of a variable of agents. It is empty if the values are no numbers."""
+
+    def __init__(self, numbers: Values, counts: dict[str, int]) -> None:
+        super().__init__(numbers)
+        self.counts = counts
+        """The number of agents in each state."""
 
 
 def attribute_of(value: Any, name: str, default: Any = None) -> Any:
@@ -77,8 +91,8 @@ class Report:
     >>> report = Report()
     >>> report.flatten({"wait": {"mean": 2}, "queue": [1, 3], "city": "Rome"}, has_series=True)
     {'wait.mean': 2.0, 'queue': 3.0}
-    >>> report.series, list(report.dropped)
-    ({'queue': [1.0, 3.0]}, ['city'])
+    >>> report.series, report.categories
+    ({'queue': [1.0, 3.0]}, {'city': 'Rome'})
     """
 
     def __init__(self) -> None:
@@ -94,6 +108,10 @@ class Report:
         """Those without columns, such as an empty list that has records in other runs."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
+        self.categories: dict[str, str] = {}
+        """The strings and enums of the present step, or of a model that runs in one call."""
+        self.counts: StateCounts | None = None
+        """None if the states of agents are not counted."""
 
     def __setstate__(self, state: Values) -> None:
         vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
@@ -101,6 +119,19 @@ class Report:
     def are_texts(self, metrics: Values) -> bool:
         """Return whether no metric was given as a number, so that results may be elsewhere."""
         return metrics.keys() <= self.units.keys()
+
+    def begin_step(self) -> None:
+        """Forget the categories and counts of the previous step."""
+        self.categories = {}
+        if self.counts is not None:
+            self.counts.present = {}
+
+    def with_counts(self, metrics: Values) -> Values:
+        """Return the metrics of a step, followed by its counts of agents."""
+        if self.counts is None:
+            return metrics
+        counts = self.counts.metrics()
+        return metrics | {name: count for name, count in counts.items() if name not in metrics}
 
     def warn(self, warning: Values) -> None:
         """Show a `doubt` beside the results, once."""
@@ -122,6 +153,14 @@ class Report:
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
                 metrics[name] = self._in_first_unit(name, found)
+                if self.categories and math.isnan(found):  # it has become None since the last step
+                    self.categories.pop(name, None)
+            elif isinstance(found, str):
+                if name in self.categories or len(self.categories) < MAX_CATEGORIES:
+                    self.categories[name] = found
+            elif isinstance(found, Summary):
+                if self.counts is not None:
+                    self.counts.note(name, found.counts)
             elif found is not None and has_series:
                 if found and isinstance(found[-1], Quantity):
                     self.units[name] = found[-1].unit
@@ -147,7 +186,8 @@ class Report:
         kept = [f".{k}." for name, each in self.records.items() for k in (name, *each["columns"])]
         kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
         lost = (name for name in self.dropped if not any(each in f".{name}." for each in kept))
-        if dropped := sorted(set(lost) - metrics.keys()):
+        states = self.counts.states if self.counts is not None else {}
+        if dropped := sorted(set(lost) - {*metrics, *self.categories, *states}):
             text = "Not kept, because they are not numbers or too many: {subjects}."
             self.warn(doubt("not-kept", text, dropped))
         if long := [name for name, values in self.series.items() if len(values) > 1]:
@@ -157,6 +197,10 @@ class Report:
         extras: Response = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
         if self.records:
             extras["records"] = self.records
+        if self.categories:
+            extras["categories"] = self.categories
+        if states:
+            extras["states"] = states
         if self.empty_tables:
             extras["empty_tables"] = self.empty_tables
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
@@ -178,8 +222,18 @@ def is_plain_dict(values: Any) -> bool:
 
 
 def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield each part's path with a number, a list of numbers, or None if it is neither."""
+    """Yield each part's path with a number, a list of numbers, or None if it is neither.
+
+    Before that, a category also yields its name, and a `Summary` yields itself.
+    """
     number = _reported_number(value)
+    category = name_of(value) if number is None or isinstance(value, Enum) else None
+    if category is not None:
+        yield path, category
+    if type(value) is Summary:
+        yield path, value
+        if not value:
+            yield path, None
     if number is not None or len(path) > MAX_DEPTH:
         yield path, number
         return
@@ -191,6 +245,8 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
             return
         numbers: list[Any] = [_reported_number(item) for item in items]
         if None not in numbers:
+            if items and isinstance(items[-1], Enum) and (category := name_of(items[-1])):
+                yield path, category
             yield path, in_one_unit(numbers) if Quantity in map(type, numbers) else numbers
             return
         fields = _columns(items)
@@ -263,8 +319,8 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
     return [(name, [row.get(name) for row in rows]) for name in names]
 
 
-def summarise(values: Sequence[Any]) -> Values | str:
-    """Return mean, minimum and maximum of the agents that have a value, or text if it is no number."""
+def summarise(values: Sequence[Any]) -> Values:
+    """Return mean, minimum and maximum of the agents that have a value, and count their states."""
     types = set(map(type, values))
     if values and types <= {int, bool}:
         distinct = set(values)
@@ -278,8 +334,9 @@ def summarise(values: Sequence[Any]) -> Values | str:
     numbers = []
     for number in map(number_of, values):
         if number is None:
-            return "not a number"
+            return Summary({}, count_states(values))
         if not math.isnan(number):
             numbers.append(number)
     numbers = numbers or [math.nan]
-    return {"mean": sum(numbers) / len(numbers), "min": min(numbers), "max": max(numbers)}
+    found = {"mean": sum(numbers) / len(numbers), "min": min(numbers), "max": max(numbers)}
+    return Summary(found, count_states(values))

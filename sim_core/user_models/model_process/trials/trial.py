@@ -34,6 +34,7 @@ from ..libraries import copy
 from ..messages import Response
 from ..protocol import Unusable, Values, is_own_file
 from ..reading.attributes import may_have_results_in_dictionaries, optional
+from ..reading.categories import StateCounts
 from ..reading.collections_log import notes_of
 from ..reading.collectors import (
     Collector,
@@ -113,8 +114,11 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
     for order in orders:
         order.watch(orders)
     names: Values = {}
+    counts = stepper.report.counts = StateCounts()
+    has_states = False
     while stepper.length < min(horizon, MOST_STEPS):
         names.update(stepper.step())
+        has_states |= counts.has_groups
         running = running or _kind_of_running(stepper.model)
         for order in orders:
             order.after_step(stepper.length)
@@ -127,6 +131,7 @@ def try_out(stepper: Stepper, horizon: int) -> Values:
         "source": stepper.source,
         "metrics": list(names),
         "has_dictionaries": stepper.falls_back and _has_dictionaries(stepper),
+        "has_states": has_states,
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }

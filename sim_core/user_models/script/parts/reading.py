@@ -16,6 +16,7 @@ import re
 import sys
 import tempfile
 from collections.abc import Iterator, Mapping
+from enum import Enum
 from typing import Any
 
 from quorumlab.sim_core.user_models.model_process.reading.text import parse_file, parse_printed
@@ -70,7 +71,7 @@ def look_up(thing: Any, name: str) -> list[float] | None:
         rows = [look_up(row, name) for row in thing]
         if any(rows):
             return rows[0] if len(rows) == 1 else [row[-1] if row else math.nan for row in rows]
-    return None
+    return [0.0] if isinstance(thing, AgentsByState) else None
 
 
 def parts(thing: Any, name: str) -> Iterator[tuple[Any, Any]]:
@@ -150,13 +151,26 @@ def attribute(value: Any, path: list[str]) -> Any:
     return value
 
 
+class AgentsByState(dict):  # type: ignore[type-arg]
+    """The number of agents in each state. A state that it lacks has none."""
+
+
 def summary(values: Any) -> dict[str, float] | None:
-    """Return mean, minimum and maximum over the agents that have a value."""
-    found = [numbers(value) for value in values]
-    if not all(found):
-        return None
-    defined = [each[0] for each in found if each and not math.isnan(each[0])] or [math.nan]
-    return {"mean": sum(defined) / len(defined), "min": min(defined), "max": max(defined)}
+    """Return mean, minimum and maximum over the agents that have a value, and count their states."""
+    values = list(values)
+    found, result = [numbers(value) for value in values], {}
+    if all(found):
+        defined = [each[0] for each in found if each and not math.isnan(each[0])] or [math.nan]
+        result = {"mean": sum(defined) / len(defined), "min": min(defined), "max": max(defined)}
+    states = [value for value in values if value is not None]
+    if not all(isinstance(state, (str, Enum)) for state in states):
+        return result or None
+    counts = AgentsByState()
+    for state in states:
+        key = (state.name or str(state.value)) if isinstance(state, Enum) else state
+        counts[key] = counts.get(key, 0) + 1
+    counts.update(result)
+    return counts
 
 
 @contextlib.contextmanager

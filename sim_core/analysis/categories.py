@@ -1,0 +1,152 @@
+"""Turn the categories that runs end with into shares, which can be averaged and tested.
+
+A *category* is a string or an enum among the results of a run, such as `{"state": "consensus"}`. The run's
+details hold it. Its *share* `state=consensus` is an expression: 1 in a run that has ended with that value,
+and 0 in any other. So its mean over the runs of a point is the share of those runs. Like every expression,
+it is computed when it is named or chosen as an outcome, and is never stored.
+
+Every category gets a column in the table of runs. But `share_outcomes` leaves out those that are no results:
+
+    the same in all runs                     a version, or "ok"
+    equal to a setting in every run          the name of the policy
+    different in nearly every run            a path, or the time of day
+
+A member of an `IntEnum` is stored both as a category and as a number, since releases up to 0.6.0 stored the
+number. The mean of such `codes` says nothing, so they are no outcomes.
+
+Experiments can reuse runs of those releases, which have the code alone, or a warning that the string was not
+kept. The shares of such a run are missing, and not 0.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
+
+from quorumlab.sim_core.analysis.records import RunRecord, with_metrics
+from quorumlab.sim_core.metrics.expressions import parse_threshold
+from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.metrics.outcomes import Outcome, Statistic
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import listed
+
+MAX_VALUES = 12
+"""A category with more values gets no outcomes. Its shares can still be named."""
+NEARLY_EVERY_RUN = 0.75
+"""A category identifies the runs if it has more values than this share of their number."""
+NO_CATEGORIES: Mapping[str, str] = {}
+
+
+def categories_of(run: RunRecord) -> Mapping[str, str]:
+    """Return the value of each category of a run, by the name that the model has given it."""
+    categories: Mapping[str, str] = run.details.get("categories", NO_CATEGORIES)
+    return categories
+
+
+def category_names(runs: Iterable[RunRecord]) -> list[str]:
+    """Return the names of all categories, in order of first appearance."""
+    return list(dict.fromkeys(chain.from_iterable(map(categories_of, runs))))
+
+
+def codes(runs: Iterable[RunRecord]) -> set[str]:
+    """Return the metrics that are only the number of an enum's member."""
+    names = {
+        name
+        for run in runs
+        for name in categories_of(run)
+        if run.metrics.get(stored_name(name)) is not None
+    }
+    return names | set(map(stored_name, names))
+
+
+def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
+    """Yield the share of each value, for the categories of finished runs that are results."""
+    for name in category_names(runs):
+        values = _values_of(runs, name)
+        is_in_all = all(name in categories_of(run) for run in runs)
+        is_constant = is_in_all and len(values) == 1
+        is_unique = len(values) > min(MAX_VALUES, NEARLY_EVERY_RUN * len(runs))
+        if is_constant or is_unique or _repeats_setting(runs, name):
+            continue
+        for value in values:
+            share = f"{name}={value}"
+            words = f"the share of runs that end with {share}"
+            # Of two shares that add up to 1, the second says nothing new.
+            is_minor = is_in_all and values[1:] == [value]
+            yield Outcome(share, share, Statistic.SHARE, words, "share of runs", is_minor)
+
+
+def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
+    """Return the values of a category in order of first appearance, and at most one too many."""
+    values: dict[str, None] = {}
+    for categories in map(categories_of, runs):
+        if name in categories:
+            values[categories[name]] = None
+        if len(values) > MAX_VALUES:
+            break
+    return list(values)
+
+
+def _repeats_setting(runs: Iterable[RunRecord], name: str) -> bool:
+    """Return whether one setting equals a category in every run. An enum's name may be in capitals."""
+    keys: set[str] | None = None
+    for run in runs:
+        settings = flatten({"parameters": run.config.get("parameters") or {}})
+        settings |= {**run.point, **(run.drawn or {})}
+        value = categories_of(run).get(name, "None").casefold()
+        equal = {key for key, setting in settings.items() if str(setting).casefold() == value}
+        keys = equal if keys is None else keys & equal
+        if not keys:
+            return False
+    return True
+
+
+def with_shares(runs: Sequence[RunRecord], names: Collection[str]) -> list[RunRecord]:
+    """Return the runs with a metric for each share among `names`.
+
+    A value that no run has gets a warning, and is no error: in a search, later runs may have it.
+    """
+    candidates = [text for text in names if "=" in text]
+    shares: dict[str, tuple[str, str]] = {}
+    warnings = []
+    for name in category_names(runs) if candidates else ():
+        for text in (each for each in candidates if each.startswith(f"{name}=")):
+            value = text.removeprefix(f"{name}=")
+            if any(categories_of(run).get(name) == value for run in runs):
+                shares[text] = name, value
+            elif parse_threshold(text) is None:  # `role==2` compares the code
+                shares[text] = name, value
+                message = (
+                    f"No run has ended with {text}. {name} is {listed(_values_of(runs, name))}"
+                )
+                warnings.append(Doubt("no-such-category", message))
+    if not shares:
+        return list(runs)
+    coded = codes(runs)
+
+    def shares_of(run: RunRecord) -> dict[str, float | None]:
+        if not run.metrics:
+            return {}
+        return {text: _share(run, name, value, coded) for text, (name, value) in shares.items()}
+
+    found = with_metrics(runs, shares_of)
+    first = next((place for place, run in enumerate(found) if run.metrics), 0)
+    found[first] = found[first].with_warnings(warnings)
+    return found
+
+
+def _share(run: RunRecord, name: str, value: str, coded: Collection[str]) -> float | None:
+    """Return whether a run has ended with a value, or None if it has not kept its value."""
+    categories = categories_of(run)
+    if name in categories:
+        return float(categories[name] == value)
+    if name in coded and run.metrics.get(stored_name(name)) is not None:
+        return None
+    return None if any(_says_not_kept(each, name) for each in run.caveats.of_model) else 0.0
+
+
+def _says_not_kept(warning: Doubt | str, name: str) -> bool:
+    if isinstance(warning, str):  # early releases have stored sentences
+        return warning.startswith("Not kept") and name in warning
+    return warning.code == "not-kept" and (name in warning.subjects or warning.has_more)

@@ -1,0 +1,87 @@
+"""Give the count 0 to a state of agents that a run has not met, or not yet.
+
+A run counts its agents in each state, as in `health.ill` (`model_process/reading/categories.py`). If the
+states are strings, it knows only those that some agent has had so far. So the ledger has no `health.dead`
+before the first death, and none at all for a run without deaths. A mean that left those runs out would be
+too high.
+
+`with_all_states` therefore gives each run all the states of its experiment, in its details and its metrics.
+`with_zero_counts` then completes the series, at the steps at which the run has counted its agents:
+
+>>> series = {"health.well": np.array([3, np.nan, 2]), "health.ill": np.array([np.nan, np.nan, 1])}
+>>> filled = with_zero_counts(series, {"states": {"health": ["well", "ill", "dead"]}})
+>>> filled["health.ill"].tolist(), filled["health.dead"].tolist()
+([0.0, nan, 1.0], [0.0, nan, 0.0])
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.runs.series import Series
+
+STATES = "states"
+"""Key of a run's details: the states of each variable of agents that it has counted."""
+
+
+def _all_states(runs: Iterable[RunRecord]) -> dict[str, list[str]]:
+    found: dict[str, dict[str, None]] = {}
+    for run in runs:
+        for variable, states in run.details.get(STATES, {}).items():
+            found.setdefault(variable, {}).update(dict.fromkeys(states))
+    return {variable: list(states) for variable, states in found.items()}
+
+
+def count_names(runs: Iterable[RunRecord]) -> set[str]:
+    """Return the metrics and series that count agents in a state."""
+    every = _all_states(runs)
+    return {f"{variable}.{state}" for variable, states in every.items() for state in states}
+
+
+def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
+    """Return the mean, minimum and maximum of each counted variable. An `IntEnum` has them too."""
+    names = {f"{name}.{each}" for name in _all_states(runs) for each in ("mean", "min", "max")}
+    return names - count_names(runs)
+
+
+def with_all_states(runs: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return the runs, each with the states of all runs for the variables that it has counted."""
+    every = _all_states(runs)
+    found = list(runs)
+    columns = MetricColumns()
+    for place, run in enumerate(found if every else ()):
+        own = run.details.get(STATES, {})
+        lacking = [
+            f"{name}.{each}" for name in own for each in every[name] if each not in own[name]
+        ]
+        if lacking:
+            states = every if own.keys() == every.keys() else {name: every[name] for name in own}
+            metrics = as_dict(run.metrics)
+            metrics |= {name: 0.0 for name in lacking if name not in metrics}
+            details = run.details | {STATES: states}
+            found[place] = replace(run, metrics=columns.add(metrics), details=details)
+    return found
+
+
+def with_zero_counts(series: Series, details: Mapping[str, Any]) -> Series:
+    """Return the series of a run with all its counts. Read them all: each shows when it has counted."""
+    found = dict(series)
+    for variable, states in details.get(STATES, {}).items():
+        names = [f"{variable}.{state}" for state in states]
+        n_steps = max(len(series.get(name, ())) for name in names)
+        if not n_steps:
+            continue
+        counts = np.full((len(names), n_steps), np.nan)
+        for row, name in zip(counts, names, strict=True):
+            stored = series.get(name, ())
+            row[: len(stored)] = stored
+        is_unknown = np.isnan(counts)
+        counts[is_unknown & ~is_unknown.all(axis=0)] = 0.0
+        found.update(zip(names, counts, strict=True))
+    return found

@@ -1,0 +1,44 @@
+"""Messages about a model that cannot be used as it is. Each test follows their advice."""
+
+import re
+
+import pytest
+
+from quorumlab.sim_core.user_models import slow_import
+from tests.support.commands.projects import attempt, ran, write
+
+ONE_RUN = ("experiment.replicates=1", "check_seed=false")
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def test_results_in_a_dictionary_of_a_script():
+    write({"s.py": "results = {}\nresults['wait'] = sum([1, 2])\n"})
+    refused = attempt("--model", "s.py", *ONE_RUN)
+    setting = re.search(r"collect\.attributes=\[\w+\]", refused.out + refused.err)[0]
+    assert ran("--model", "s.py", setting, *ONE_RUN).values("results.wait") == [3]
+
+
+def test_a_function_is_swept_by_its_name():
+    model = """
+        def double(n): return 2 * n
+        def square(n): return n * n
+        def simulate(rule=double): return rule(5)
+    """
+    write({"m.py": model})
+    failed = attempt("--model", "m.py:simulate", "parameters.rule=square", *ONE_RUN)
+    advice = re.search(r"set (classes\.\S+) (parameters\.\S+)", failed.out + failed.err)
+    done = ran("-m", "--model", "m.py:simulate", advice[1], f"{advice[2]},m:double", *ONE_RUN)
+    assert done.values("result") == [25, 10]
+    assert not any("default is a function" in warning for warning in done.warnings)
+
+
+def test_a_study_at_the_top_level_is_reported_once(monkeypatch):
+    monkeypatch.setattr(slow_import, "QUIET_SECONDS", 0.1)
+    write({"paper.py": "import time\ndef trial(): return 1\ntime.sleep(2.5)\n"})
+    said = ran("--model", "paper.py:trial", *ONE_RUN).said
+    assert said.count("importing the model is still at paper.py:3: time.sleep(2.5)") == 1
+    assert 'if __name__ == "__main__":' in said
