@@ -30,6 +30,7 @@ resources: # what one run needs; points may have different values
 
 collect:
   attributes: [] # attributes of the model to read as metrics
+  reporters: null # a Python file whose functions each get the model and give a metric, such as measures.py
   names: [] # names for the values of a returned tuple, or the columns of a table without a header
   file: null # CSV or JSON file of results that each run writes
   patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}

@@ -71,6 +71,7 @@ Where the rest is decided
 - Whether stored runs still hold after an edit of the project: `reuse.py`.
 - How a value gets into a JSON, YAML, TOML, INI or Python file: `editing.py`, `edits/`.
 - A change in mid-run, and sharing the steps before it: `intervention.py`, `branching.py`.
+- The user's own functions that measure a model: `reporters.py`.
 - Which environment variables a model gets: `variables.py`. What a cluster gets: `cluster.py`.
 - The dry run, and the estimate of disk space: `rehearsal.py`, `trials/table_sizes.py`.
 - `profile` and `benchmark --model`: `measuring/` and `model_process/probe/` measure, and `speed/`

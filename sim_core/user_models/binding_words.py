@@ -147,6 +147,17 @@ def _seed(binding: Binding) -> str:
 
 def _metrics(settings: ExternalSettings, binding: Binding) -> str:
     collect = settings.collect
+    if collect.reporters is None:
+        return _own_metrics(settings, binding)
+    reporters = f"from the reporters in {collect.reporters}"
+    is_named = collect.attributes or collect.file or collect.patterns
+    if binding.source == "attributes" and not is_named:  # the reporters take their place
+        return reporters
+    return f"{reporters}; also {_own_metrics(settings, binding)}"
+
+
+def _own_metrics(settings: ExternalSettings, binding: Binding) -> str:
+    collect = settings.collect
     named = [f"the attributes {listed(collect.attributes)}"] if collect.attributes else []
     if collect.file or collect.patterns:
         place = f"the file {collect.file}" if collect.file else "what it prints"
@@ -162,8 +173,8 @@ def _metrics(settings: ExternalSettings, binding: Binding) -> str:
     names = [name for name in collect.names or binding.names if name]
     returned = "what it returns"
     if binding.method:
-        returned += " or else holds"
-    if not named:
+        returned += " or else reports" if collect.reporters else " or else holds"
+    if not (named or collect.reporters):
         returned += " or prints"
     return _from(names, [*named, READ_FROM.get(binding.kind, returned)])
 

@@ -80,9 +80,10 @@ def todays_version(
     )
     policies = sorted(noted_locations() | locations_of([source.intervention.get(APPLY)]))
     store = VersionStore(cache.workspace or source.workspace)
+    reporters = source.collect.reporters
     name = None if experiment is None else str(experiment)  # it is not validated yet
     return cache.once(
-        f"{key} {policies}",
+        f"{key} {policies} {reporters}",
         lambda: _freeze(source, store, name, policies, is_for_workers=is_for_workers),
     )
 
@@ -98,12 +99,14 @@ def _freeze(
     from quorumlab.sim_core.user_models.reuse import with_code_hash  # workers need no database
 
     start = project_folder().resolve()
-    of_cells = _files_of_cells(source, policies, start)
-    root, mentions = _explore(source.program, start, of_cells)
+    further_code = _files_of_cells(source, policies, start)
+    if source.collect.reporters is not None:
+        further_code.append(absolute(source.collect.reporters, start))
+    root, mentions = _explore(source.program, start, further_code)
     _add_policies(mentions, policies, start)
     script = _script_of(source.program, start)
     is_command = parts_of(source.program) is None and script is None
-    edited = [*_edited_files(source, start), *of_cells]
+    edited = [*_edited_files(source, start), *further_code]
     project = Project(
         root, start, store.workspace, source.inputs, source.ignore, is_command, edited
     )

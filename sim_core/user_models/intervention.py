@@ -119,7 +119,7 @@ def _from_the_project(function: str) -> str:
     file = project_folder() / Path(location).expanduser()
     if not file.is_file():
         raise ConfigurationError(f"there is no file {file}", key=APPLY_KEY)
-    return f"{_relative(location)}:{name}"
+    return f"{relative_location(location)}:{name}"
 
 
 def note_functions(functions: Iterable[object]) -> None:
@@ -133,10 +133,11 @@ def note_functions(functions: Iterable[object]) -> None:
 def locations_of(functions: Iterable[object]) -> set[str]:
     """Return the files, relative to the project, and the modules of those values that name a function."""
     places = (parts_of(each) for each in functions if isinstance(each, str))
-    return {_relative(place[0]) for place in places if place is not None}
+    return {relative_location(place[0]) for place in places if place is not None}
 
 
-def _relative(location: str) -> str:
+def relative_location(location: str) -> str:
+    """Return the path of a Python file relative to the project. A module's name stays as it is."""
     if not location.endswith(".py"):
         return location
     file = project_folder() / Path(location).expanduser()

@@ -81,6 +81,7 @@ from quorumlab.sim_core.user_models.rehearsal import (
     notes_without_rehearsal,
     rehearse,
 )
+from quorumlab.sim_core.user_models.reporters import with_relative_reporters
 from quorumlab.sim_core.user_models.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.user_models.run import ExternalRun
 from quorumlab.sim_core.user_models.settings import (
@@ -94,6 +95,7 @@ from quorumlab.sim_core.user_models.trials.intervention import (
     expect_stepped,
     with_enums,
 )
+from quorumlab.sim_core.user_models.trials.reporters import expect_working
 from quorumlab.sim_core.user_models.trials.table_sizes import ExternalRecording
 from quorumlab.sim_core.versions.version import Version
 
@@ -170,6 +172,7 @@ class External(
                 "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
             )
         values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
+        values = with_relative_reporters(values)
         section = completed_section(values)
         values.pop(SECTION, None)
         values |= {SECTION: section} if section else {}
@@ -271,7 +274,7 @@ class External(
 
         Raises:
             ConfigurationError: a parameter is missing or cannot be written, the intervention does not fit,
-                or an input without a copy has changed.
+                a reporter fails, or an input without a copy has changed.
         """
         current_planning_cache().once(
             f"unchanged {settings.frozen}", lambda: expect_unchanged(settings)
@@ -291,6 +294,7 @@ class External(
         edited_files(settings, Replicate(0, 0), loaded)
         expect_stepped(settings, loaded)
         expect_fitting(settings, loaded)
+        expect_working(settings, loaded)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions

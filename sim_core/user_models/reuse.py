@@ -43,8 +43,8 @@ each checkpoint (`resuming.has_same_inputs`). No record shows a change in an env
 URL, or in the data of a server such as PostgreSQL. That is what `fresh=true` is for. A SQLite database
 is different, because it is a file, whose changes are seen.
 
-`horizons_in_keys`, `stored_trials` and `stored_corrections` look up what earlier experiments with the
-chosen code hash have stored.
+`horizons_in_keys`, `stored_trials`, `stored_corrections` and `has_tried_reporters` look up what earlier
+experiments with the chosen code hash have stored.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.system.folders.workspace import Workspace
-from quorumlab.sim_core.user_models.settings import name_of
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.stored_use import (
     changed_inputs,
     has_runs,
@@ -230,6 +230,17 @@ def stored_corrections(version: Version, program: str, experiment: str) -> list[
         if each.name == experiment and name_of(each.config["program"]) == program:
             return list((each.config.get("binding") or {}).get("corrections", ()))
     return None
+
+
+def has_tried_reporters(version: Version, settings: ExternalSettings) -> bool:
+    """Return whether a stored experiment has these very files, this model and this `collect`."""
+    collect = settings.collect.model_dump(mode="json")
+    return any(
+        config.get("frozen") == version.id
+        and config["program"] == settings.program
+        and config.get("collect") == collect
+        for config in (each.config for each in _experiments_of(version))
+    )
 
 
 def _experiments_of(version: Version) -> list[Experiment]:

@@ -69,6 +69,10 @@ class CollectSection(Frozen):
     """The attributes or methods of the model that quorumlab reads as metrics, such as `[served,
     queue.length]`. An attribute of the agents, such as `agents.age`, also becomes a column of the
     table `agents`."""
+    reporters: Added[str | None] = None
+    """A Python file whose public functions each give a metric, under the function's name. They get
+    the model after each step, or after the call that runs it. For a model that is a function, they
+    get its return value."""
     names: list[str] = Field(default_factory=list)
     """The names for the values of a tuple that the model returns, or for the columns of a table
     without a header."""

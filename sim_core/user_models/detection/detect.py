@@ -53,12 +53,14 @@ from quorumlab.sim_core.user_models.model_process.messages import Description
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 from quorumlab.sim_core.user_models.parameters import recorded
 from quorumlab.sim_core.user_models.pool import described
+from quorumlab.sim_core.user_models.reporters import expect_python_object
 from quorumlab.sim_core.user_models.settings import (
     DEFAULT_STEPS,
     ExternalSettings,
     Seeding,
     name_of,
 )
+from quorumlab.sim_core.user_models.signatures import names_of
 from quorumlab.sim_core.user_models.trials.first_steps import trial_of
 
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
@@ -83,9 +85,12 @@ def detected(
     """
     description = described(loaded)
     kind, method, trial = _way_of(settings, loaded, experiment)
+    expect_python_object(settings, kind)
     signature = loaded.signature_as(settings, kind, method)
     seeds = SeedGuess(settings, signature, description.get("seed_words", []))
-    parameters = recorded(settings, signature, kind, [*filter(None, [seeds.first]), *seeds.further])
+    seed_names = [*filter(None, [seeds.first]), *seeds.further]
+    way_out = _other_method(settings, description, method)
+    parameters = recorded(settings, signature, kind, seed_names, way_out)
     steps = _steps(settings, parameters, kind, method, has_steps=has_steps)
     is_chosen = trial or (description["form"] == "class" and not description["named_method"])
     guessed = {
@@ -141,7 +146,8 @@ def with_dictionaries(
 
     binding, description = settings.binding, loaded.description
     assert binding is not None
-    if binding.kind != "steps" or description["has_metrics"] or settings.collect.attributes:
+    is_named = settings.collect.attributes or settings.collect.reporters
+    if binding.kind != "steps" or description["has_metrics"] or is_named:
         return settings
     if binding.trial is None and description["has_collector"]:
         return settings
@@ -201,6 +207,20 @@ def _way_of(
     # `run()` may do more than call `step()`, so it is preferred unless the class reports each step.
     method = description["named_method"] or ("step" if is_stepped or run is None else run)
     return ("steps", "", None) if method == "step" else ("method", method, None)
+
+
+def _other_method(settings: ExternalSettings, description: Description, method: str) -> str | None:
+    """Return how to choose another method of a class, if that one takes all the given parameters.
+
+    A subclass of SimPy's `Environment` inherits `run()`, which is then preferred to its own `simulate()`.
+    """
+    if description["form"] != "class" or description["named_method"] or not method:
+        return None
+    for name, signature in description["signatures"].items():
+        if name != method and settings.parameters.keys() <= set(names_of(signature)):
+            program = f"{name_of(settings.program)}.{name}"
+            return f"quorumlab has chosen {method}(). To call {name}(), use --model {program}"
+    return None
 
 
 def _of_steps(

@@ -17,11 +17,22 @@ A user's own program gets a smaller, documented request; see `program_lines`.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Literal, TypedDict
 
 from .protocol import Values
 
-Task = Literal["trial", "sample", "intervention", "own_way", "spell", "script", "measure"]
+Task = Literal[
+    "trial",
+    "sample",
+    "intervention",
+    "short_run",
+    "reporters",
+    "own_way",
+    "spell",
+    "script",
+    "measure",
+]
 
 
 class Request(TypedDict, total=False):
@@ -58,6 +69,7 @@ class Request(TypedDict, total=False):
     # Arguments of tasks
     own_way: Values
     words: list[str]  # the names in the model's code
+    called: Sequence[str]  # the reporters that the task `reporters` calls
     taken: list[str]  # names that `spell` must avoid
     script: str
     order: Values  # what to `measure`, with the `launcher` of a profiler and a script's `source`
@@ -103,7 +115,7 @@ class Response(TypedDict, total=False):
     collections: int
     readings: list[Values]
     means: Values
-    found: Values  # by `spell`, `measure` or `intervention`
+    found: Values  # by `spell`, `measure`, `intervention` or `reporters`
 
 
 class Description(TypedDict, total=False):

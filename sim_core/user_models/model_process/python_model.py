@@ -13,7 +13,7 @@ as a generator or an open file: every run would start with the same draws.
 3. `_run` gets the results. For a model with `step()`, the loop is `run_steps` in
    `checkpoints/snapshots.py`, also if the run takes no checkpoints. For a call,
    `reading/returned.py` looks into the returned value. A result file or printed text may add to
-   either.
+   either, and so may the user's reporters (`reading/reporters.py`).
 
 For example, `--model town.py:Town` with `seed` and `n` in the constructor comes down to:
 
@@ -27,10 +27,12 @@ If the model cannot be called like that, the error shows a wrapper that the user
 from __future__ import annotations
 
 import importlib
+import inspect
 import os
 import sys
 import time
 import traceback
+from collections import deque
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NoReturn
@@ -54,7 +56,7 @@ from .calling.loading import (
 )
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
-from .calling.stepping import LAST_ITEM, Stepper
+from .calling.stepping import Stepper
 from .calling.wrappers import wrapper_advice
 from .checkpoints.snapshots import run_steps
 from .checkpoints.spatial_index import watch_indexes
@@ -66,8 +68,10 @@ from .protocol import PACKAGE_FOLDER, PRINTED, NeedsWrapper, Unusable, Values, f
 from .reading.attributes import along_with_reporters
 from .reading.categories import ONLY_CATEGORIES
 from .reading.collections_log import watch_collectors
+from .reading.example_reporter import reporter_advice
 from .reading.kept_tables import keep
 from .reading.report import Report
+from .reading.reporters import BadReporter, Reporters
 from .reading.returned import metrics_of, unpacked
 from .reading.text import ResultFile, read_printed
 from .trials.own_way import run_own_way
@@ -209,6 +213,13 @@ class PythonModel:
                 for model in counters.keys() - earlier:
                     del counters[model]
                 return
+            if task == "short_run":
+                deque(self._run(adapter, given, request), maxlen=0)
+                yield {"done": True}
+                return
+            if task == "reporters":
+                yield {"done": True, "found": self._state_with_reporters(adapter, given, request)}
+                return
             stepper = adapter.start(given, request)
             assert isinstance(stepper, Stepper)
             if task == "trial":
@@ -222,7 +233,10 @@ class PythonModel:
             elif task == "sample":
                 yield sample_tables(stepper, request["steps"]) | {"done": True}
             else:
+                stepper.reporters = self._reporters(request)
                 yield run_own_way(stepper, request["own_way"]) | {"done": True}
+        except BadReporter:
+            raise
         except Exception as error:
             named = getattr(sys.modules[self.module_name], self.name.partition(".")[0])
             file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
@@ -240,55 +254,91 @@ class PythonModel:
         collect, printed_from = request["collect"], os.fstat(PRINTED).st_size
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
+        reporters = self._reporters(request)
         started = adapter.start(given, request)
         if isinstance(started, Stepper):
-            asked = request.get("intervention")
-            change = Intervention(**asked, folder=str(self.folder)) if asked else None
+            started.reporters = reporters
+            change = self._intervention(request)
             yield from gathered(run_steps(started, request, self.module_name, change))
             if started.changed is not None:
                 end["changed"] = started.changed
+            if not started.length:
+                reporters.call(started.model)
             report, metrics = started.report, started.final()
             keep(report, started.tables())
             end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}
             end["last_collected"] = started.last_collected(metrics)
         else:
+            if reporters:
+                started = _readable_twice(started)
+                reporters.call(_subject_of(started))
             report = Report()
-            names = [] if file is not None and started.value is None else collect["names"]
-            value = unpacked(started.value, names, request["binding"]["names"])
-            metrics = metrics_of(
-                value,
-                started.model,
-                collect["attributes"],
-                adapter.parameters,
-                report,
-                collect["every"],
-            )
+            value, metrics = _results_of_call(started, adapter, request, report)
             is_object = hasattr(value, "__dict__") or started.model is not None
             if is_object and not collect["attributes"] and _has_no_number(value):
                 end["source"] = "held"
         is_call = isinstance(started, Finished)
+        may_have_printed = report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
         if file is not None:
             found = file.read(report)
             if not is_call and isinstance(found, dict) and type(found.get("result")) is list:
                 found["result"] = found["result"][-1]  # a text of one number in each line
             metrics.update(report.flatten(found, has_series=is_call))
-        elif is_call and (
-            collect["patterns"] or report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
-        ):
+        elif is_call and (collect["patterns"] or (may_have_printed and not reporters)):
             printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
             metrics = {**report.flatten(printed, has_series=True), **metrics}
             end["source"] = "any" if "source" in end else "printed"
+        if reporters:
+            if is_call:
+                report.dropped.clear()  # the reporters say what to take from these values
+            categories = list(report.categories) if is_call else []
+            metrics = reporters.added_to(metrics, report, categories, is_call=is_call)
         if not metrics and is_call and report.categories:
             report.warn(ONLY_CATEGORIES | {"subjects": list(report.categories)})
+        elif not metrics and reporters:
+            raise reporters.without_number(report)
         elif not metrics:
-            text = (
-                f"{self.name} reported no number. If its results are in attributes or in a file, "
-                "set collect.attributes=[NAME,...] or collect.file=results.csv"
-            )
-            raise NeedsWrapper(text if is_call else f"{text}. {LAST_ITEM.removesuffix('.')}")
+            raise self._no_number(started, adapter)
         for warning in self.seeds.warnings():
             report.warn(warning)
         yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
+
+    def _reporters(self, request: Request) -> Reporters:
+        return Reporters.load(request["collect"].get("reporters"), str(self.folder))
+
+    def _intervention(self, request: Request) -> Intervention | None:
+        asked = request.get("intervention")
+        return Intervention(**asked, folder=str(self.folder)) if asked else None
+
+    def _no_number(self, started: Stepper | Finished, adapter: Function) -> Unusable:
+        """Return the error for a model without results. It shows a reporter, or else a wrapper."""
+        text = (
+            f"{self.name} reported no number. If its results are in attributes or in a file, "
+            "set collect.attributes=[NAME,...] or collect.file=results.csv"
+        )
+        if started.model is None:
+            advice = reporter_advice(_subject_of(started), "result")
+        else:
+            advice = reporter_advice(started.model, "model", adapter.parameters)
+        return NeedsWrapper(text) if advice is None else Unusable(f"{text}.\n{advice}")
+
+    def _state_with_reporters(self, adapter: Function, given: Values, request: Request) -> Values:
+        """Run the model with the reporters that the request has `called`, and describe its end."""
+        from .trials.reporters import state_at_end, take_steps  # only this task needs them
+
+        reporters = self._reporters(request)
+        called = reporters.only(request["called"])
+        started = adapter.start(given, request)
+        own: object
+        if isinstance(started, Stepper):
+            started.reporters = reporters
+            own = take_steps(started, called, request["steps"], self._intervention(request))
+        else:
+            started = _readable_twice(started)
+            called.call(_subject_of(started))
+            report = Report()
+            own = _results_of_call(started, adapter, request, report)[1], report.series
+        return state_at_end(_subject_of(started), own, reporters.file, str(self.folder))
 
     def _spell(self, adapter: Function, request: Request) -> Values:
         """Return what a plain script needs to import the model and to call it."""
@@ -358,6 +408,39 @@ class PythonModel:
             arguments=f"({arguments})" if callable(named) else "",
             function="wrapped" if name == "run" else "run",
         )
+
+
+def _subject_of(started: Stepper | Finished) -> Any:
+    """Return what reporters get: the model, or the return value of a function."""
+    if isinstance(started, Finished) and started.model is None:
+        return started.value
+    return started.model
+
+
+def _readable_twice(finished: Finished) -> Finished:
+    """Return the end of a call with a list in place of a generator."""
+    if not inspect.isgenerator(finished.value):
+        return finished
+    return finished._replace(value=unpacked(finished.value, (), ()))
+
+
+def _results_of_call(
+    finished: Finished, adapter: Function, request: Request, report: Report
+) -> tuple[Any, Values]:
+    """Return the value of a call with names for its parts, and the metrics in it or in its model."""
+    collect = request["collect"]
+    names = [] if collect["file"] and finished.value is None else collect["names"]
+    value = unpacked(finished.value, names, request["binding"]["names"])
+    metrics = metrics_of(
+        value,
+        finished.model,
+        collect["attributes"],
+        adapter.parameters,
+        report,
+        collect["every"],
+        has_reporters=bool(collect.get("reporters")),
+    )
+    return value, metrics
 
 
 def _has_no_number(value: Any) -> bool:

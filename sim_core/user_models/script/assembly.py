@@ -32,6 +32,7 @@ from quorumlab.sim_core.user_models.model_process.calling import intervention
 from quorumlab.sim_core.user_models.model_process.reading import (
     cell_rules,
     report,
+    reporters,
     tables,
     text,
     units,
@@ -44,7 +45,7 @@ from quorumlab.sim_core.user_models.script.parts import (
     starting,
 )
 
-VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder")  # fmt: skip
+VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state", "start_folder", "reporters", "reported")  # fmt: skip
 """Names that main functions use."""
 
 
@@ -61,8 +62,9 @@ MODULES = (
     report,
     protocol,
     intervention,
+    reporters,
 )
-"""The last three lend only a few names. No name is defined in two of the others."""
+"""The last four lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

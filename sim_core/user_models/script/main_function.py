@@ -85,13 +85,16 @@ class MainFunction:
     # Before the model starts
 
     def _preparation(self) -> Lines:
-        if self.request.get("intervention", {}).get("apply"):
-            yield "start_folder = os.getcwd()"  # the model may leave it before the policy is loaded
+        reporters = self.settings.collect.reporters
+        if reporters or self.request.get("intervention", {}).get("apply"):
+            yield "start_folder = os.getcwd()"  # the model may leave it before these are loaded
         if binding_of(self.settings).is_python:
             yield from self._load_and_seed()
             yield from self._seed_mesa()
         elif self.settings.python:
             yield "use_this_python()"
+        if reporters:
+            yield f"reporters = reporters_in({reporters!r}, start_folder)"
         file = self.settings.collect.file
         if file:  # the run's file is the one that is new or changed afterwards
             yield f"pattern = os.path.join(glob.escape(os.getcwd()), {file!r})"
@@ -208,6 +211,7 @@ class MainFunction:
             places.append(self._in_text("printed[0]"))
         else:
             yield from calls
+        yield from self._call_reporters("model" if binding.method else "result")
         yield from self._report(places)
 
     def _places_after_call(self) -> list[str]:
@@ -259,6 +263,7 @@ class MainFunction:
         if self.settings.collect.attributes:
             reads += self._read_named()
             places.append("named")
+        reads += self._call_reporters("model")
         going_on = _going_on(binding_of(self.settings).stop_when)
         yield from self._loop(going_on, [step, *reads], places)
         yield "if step == 0:"  # the model was at its end from the start, so nothing was read
@@ -273,6 +278,7 @@ class MainFunction:
             places.append("named")
         if "mesa" in self.loaded.description["libraries"] and binding.source in (None, "recorder"):
             places.append("*recorded(model)")
+        reads += self._call_reporters("model")
         places += ["count_of(model)", "model"]
         yield "result, earlier = None, {}"
         lines = [NOTE_PROGRESS, f"result = {step}", *reads]
@@ -305,7 +311,11 @@ class MainFunction:
         yield f"model = {self.spelled['call']}"
         yield "model.sim_setup()"
         places = ["logged(model)", *self._attributes("model")]
-        yield from self._loop(" and model.running", ["model.sim_step()"], places)
+        reads = self._call_reporters("model")
+        yield from self._loop(" and model.running", ["model.sim_step()", *reads], places)
+        if reads:
+            yield "if step == 0:"
+            yield from _indented(reads)
         yield "model.end()"
         yield from self._report(["model.reporters", *places], "step")
 
@@ -316,7 +326,7 @@ class MainFunction:
         yield "step = 0"
         yield f"while step < {self.steps}{going_on}:"
         yield from _indented([*self._intervention(), *lines, "step += 1"])
-        report = call_text("report_step", "step", "METRICS", *places)
+        report = call_text("report_step", "step", "METRICS", *self._reported(), *places)
         condition = self._is_reported()
         if condition == "step":  # always true once the step is counted
             yield f"    {report}"
@@ -357,7 +367,7 @@ class MainFunction:
             yield "((path, _),) = files_like(pattern) - before"
             in_file = call_text("in_file", "path", repr(collect.names), *self._patterns())
             places = [f"*{in_file}", *places]
-        yield self._last_line(places, length)
+        yield self._last_line([*self._reported(), *places], length)
 
     def _last_line(self, places: list[str], length: str) -> str:
         arguments = ["METRICS", *places]
@@ -377,6 +387,15 @@ class MainFunction:
         """Return the place of `collect.attributes`, or none."""
         names = self.settings.collect.attributes
         return [f"attributes({holder}, {names!r})"] if names else []
+
+    def _call_reporters(self, subject: str) -> list[str]:
+        """Return the line that puts the values of `collect.reporters` into `reported`, or none."""
+        line = f"reported = {{name: reporter({subject}) for name, reporter in reporters.items()}}"
+        return [line] if self.settings.collect.reporters else []
+
+    def _reported(self) -> list[str]:
+        """Return the place of `collect.reporters`, or none."""
+        return ["reported"] if self.settings.collect.reporters else []
 
     def _read_named(self) -> list[str]:
         """Return the line that reads `collect.attributes` into the variable `named`, or none."""

@@ -6,10 +6,12 @@ A signature does not tell everything, so the model is executed too:
 1. Before the runs, `first_steps.py` makes *the trial of the model*. A few steps show, for example,
    whether its attribute `running` says when it ends. `detection/detect.py` decides from what they show.
 2. `intervention.py` makes the model once, and tries the assignments of an intervention.
-3. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
-4. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs.
+3. `reporters.py` makes a short run with the reporters of `collect.reporters`.
+4. `table_sizes.py` takes a few steps to estimate the size of the runs' tables.
+5. During the experiment, `check.py` repeats one run in an independent way, and warns if it differs. It
+   also has that run repeated with and without its reporters.
 
-The first three are *protected*: the model is stopped before it changes a file outside its private
+The first four are *protected*: the model is stopped before it changes a file outside its private
 copy. If the model fails in them, the experiment still starts, since the runs will show a true failure
 with a full error. The side of the model's process is in `model_process/trials`.
 """

@@ -12,6 +12,7 @@ is simply started again.
 3. `sim_core/runs/same_run.py` compares the numbers, without a tolerance.
 4. A class may have its *own way* to run, a method such as `run()`, while quorumlab calls `step()`. After
    a short run that method is tried too, because it may do more than call `step()`.
+5. A run with `collect.reporters` is also repeated with and without them (`reporters.py`).
 
 There are three verdicts. The run is `reproducible`, or it is not and gets a warning such as "Two runs
 with the same seed differ in wait (0.5 and 51.53)". Or the seed is *unchecked*, with a warning too,
@@ -49,6 +50,7 @@ from quorumlab.sim_core.user_models.script.parts.reading import mean_of
 from quorumlab.sim_core.user_models.script.writer import script_of
 from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.sim_core.user_models.steps import one_by_one
+from quorumlab.sim_core.user_models.trials.reporters import effects_of_reporters
 
 Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Request], Generator[Response]]
@@ -112,7 +114,20 @@ class Check:
                 *details.get("warnings", ()),
                 *([warning.to_json()] if warning else ()),
             ]
+        may_compare = may_run_more and details.get("reproducible") is not False
+        if self._settings.collect.reporters is not None and may_compare:
+            warnings = [each.to_json() for each in self._by_reporters(ask, seconds)]
+            details["warnings"] = [*details.get("warnings", ()), *warnings]
         return details
+
+    def _by_reporters(self, ask: Ask, seconds: float) -> list[Doubt]:
+        """Return the warnings about reporters that affect the first steps, or the end of a short call."""
+        request = prepared_request(self._settings, self._replicate, self._loaded)
+        if self.steps:
+            request["steps"] = self.steps[-1][STEP]
+        elif seconds > REPEATED_SECONDS:
+            return []  # reporters come after a call, and so cannot affect its course
+        return effects_of_reporters(request, ask)
 
     def _by_script(self, done: Response, ask: Ask) -> Details:
         try:

@@ -16,7 +16,7 @@ class AgentPyStepper(Stepper):
         """Return whether the run has reached the horizon, where AgentPy itself clears `running`."""
         return self.length >= horizon
 
-    def step(self) -> Values:
+    def own_step(self) -> Values:
         """Take one step and return what was recorded in it."""
         self.model.sim_step()
         self.length += 1

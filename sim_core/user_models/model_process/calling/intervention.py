@@ -221,8 +221,13 @@ def as_members(value: Any, kind: Any, present: Any) -> Any:
 
 
 def function_in(place: str, folder: str) -> Any:
-    """Import `FILE.py:NAME` or `MODULE:NAME`. What the import seeds or draws does not affect the run."""
+    """Import `FILE.py:NAME` or `MODULE:NAME`."""
     location, _, name = place.rpartition(":")
+    return reduce(getattr, name.split("."), module_in(location, folder))
+
+
+def module_in(location: str, folder: str) -> Any:
+    """Import `FILE.py` or `MODULE`. What the import seeds or draws does not affect the run."""
     numpy = sys.modules.get("numpy.random")
     states = random.getstate(), numpy and numpy.get_state()
     if location.endswith(".py"):
@@ -232,8 +237,6 @@ def function_in(place: str, folder: str) -> Any:
     random.setstate(states[0])
     if numpy:
         numpy.set_state(states[1])
-    for part in name.split("."):
-        found = getattr(found, part)
     return found
 
 

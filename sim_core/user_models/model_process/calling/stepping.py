@@ -19,8 +19,9 @@ The metrics come from the first of these sources that the model has:
 5. its public attributes that are numbers (`reading/attributes.py`).
 
 The attributes that the user names in `collect.attributes` are added to any of the first four, and
-take the place of the fifth. For example, a Mesa model with the model reporter `Gini` and the agent
-reporter `wealth` has the metrics `Gini`, `wealth.mean`, `wealth.min` and `wealth.max`.
+take the place of the fifth. So do the functions of `collect.reporters` (`reading/reporters.py`).
+For example, a Mesa model with the model reporter `Gini` and the agent reporter `wealth`
+has the metrics `Gini`, `wealth.mean`, `wealth.min` and `wealth.max`.
 
 A checkpoint holds a stepper's attributes by name, and a resumed run puts them into a new stepper.
 So do not rename an attribute: the checkpoints of earlier releases have the present names.
@@ -55,15 +56,15 @@ from ..reading.kept_tables import Table
 from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
 from ..reading.report import Report, summarise
+from ..reading.reporters import Reporters
 from .stopping import is_boolean, wants_to_go_on, warn_of_ignored_end
 
 ONLY_AGENTS = doubt(
     "only-agents",
     "The only metric is the number of agents",
     advice="Add a DataCollector to the model, "
-    "or name its results with collect.attributes=[NAME,...].",
+    "or name its results with collect.attributes=[NAME,...] or collect.reporters=FILE.py.",
 )
-LAST_ITEM = "For a list that grows with each step, write NAME.-1."
 DRAWS_CHECKED_EVERY = 20
 DRAWING_METRICS = doubt(
     "metrics-draw",
@@ -76,6 +77,9 @@ PLAIN_STEP = methodcaller("step")
 
 class Stepper:
     """A model with `step()`, and all that is known about its run so far."""
+
+    # A slot is not among `vars()`, so a checkpoint neither saves nor replaces the reporters.
+    __slots__ = ("__dict__", "reporters")
 
     reads_dictionaries = False
     """Whether the attributes that stand in for metrics include dictionaries. Up to 0.5.0, they did not."""
@@ -100,6 +104,8 @@ class Stepper:
         """Where the metrics of the last step came from."""
         held = [*getattr(model, "__dict__", {}).values(), simulator]
         self.simulator = next((each for each in held if _drives(each, model)), None)
+        self.reporters = Reporters({})
+        """A run sets them. The trial of the model has none, because other experiments use it too."""
         self.report = Report()
         if "states" in binding.get("corrections", ()):
             self.report.counts = StateCounts()
@@ -131,6 +137,16 @@ class Stepper:
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
+        own = self.own_step()
+        if not self.reporters:
+            return own
+        self.reporters.call(self.model, self.length)
+        # After the first step, the report may still have the reporters' own categories.
+        categories = list(self.report.categories) if self.length == 1 else []
+        return self.reporters.added_to(own, self.report, categories)
+
+    def own_step(self) -> Values:
+        """Take one step and return what the model reports itself."""
         if self.looks_for_end:
             warn_of_ignored_end(self.model, self.signals, self.report)
         if not self.length and self.every and self.attributes:
@@ -181,7 +197,7 @@ class Stepper:
         self.model.run_for(1)
 
     def final(self) -> Values:
-        """Return the metrics at the end of the run."""
+        """Return what the model reports itself at the end of the run."""
         if self.reported is None:
             self.reported = self._reported()
         collectors = self.find_collectors()
@@ -203,7 +219,10 @@ class Stepper:
             unread = unread_attributes(self.model, self.parameters, metrics)
         if unread:
             text = "The model reports no metrics, so its numeric attributes are used. Left out: {subjects}"
-            advice = f"To read one, set collect.attributes=[NAME]. {LAST_ITEM}"
+            advice = (
+                "To read one, set collect.attributes=[NAME], or collect.reporters=FILE.py. For a list "
+                f"that grows with each step, write NAME.-1, as in collect.attributes=[{unread[0]}.-1]."
+            )
             self.report.warn(doubt("from-attributes", text, unread, advice))
 
     def last_collected(self, final: Values) -> Values:
@@ -308,7 +327,7 @@ class Stepper:
             if is_checked and random_state(self.model) != before:
                 self.report.warn(DRAWING_METRICS)
             values, self.source = self.report.flatten(returned), "metrics"
-            if not values:
+            if not values and not self.reporters:
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
                 )
@@ -336,7 +355,7 @@ class Stepper:
             values = collected[each.name]
             metrics.update(self.report.flatten({each.name: values} if names & taken else values))
             taken |= names
-        if self.reported or self._has_model_numbers():
+        if self.reported or self.reporters or self._has_model_numbers():
             return metrics
         if not taken - self.report.dropped and not metrics:
             with undisturbed(self.model):

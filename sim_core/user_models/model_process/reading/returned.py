@@ -63,10 +63,12 @@ def metrics_of(
     parameters: Collection[str],
     report: Report,
     every: int | None = None,
+    *,
+    has_reporters: bool = False,
 ) -> Values:
     """Return the numbers in a returned value or, if it has none, in the object that was run.
 
-    Their tables go into the report.
+    Their tables go into the report. Reporters take the place of the attributes that nobody has named.
     """
     if model is None and not attributes and is_plain_dict(value):  # which holds no table
         return report.flatten(value)
@@ -83,7 +85,8 @@ def metrics_of(
     is_chosen = bool(attributes and metrics)
     for each in (value, model):
         if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
-            metrics = report.flatten(_held_by(each, parameters, report), has_series=True) | metrics
+            held = _held_by(each, parameters, report, has_reporters=has_reporters)
+            metrics = report.flatten(held, has_series=True) | metrics
     if _has_attributes(value):
         report.dropped.discard("result")
     return metrics
@@ -115,7 +118,9 @@ def _metrics_method(model: Any) -> Any:
     return passed_on if is_method else attribute_of(model, "metrics")
 
 
-def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
+def _held_by(
+    model: Any, parameters: Collection[str], report: Report, *, has_reporters: bool
+) -> Any:
     if is_from(type(model), "mesa"):
         clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
         if not any(getattr(owner, name, 0) for owner, name in clocks):
@@ -134,4 +139,4 @@ def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
     }
     if collected:
         return collected if len(collected) > 1 else collected.popitem()[1]
-    return all_attributes(model, parameters, report)
+    return {} if has_reporters else all_attributes(model, parameters, report)

@@ -37,7 +37,12 @@ def run_own_way(stepper: Stepper, way: Values) -> Response:
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
     own = Report().flatten(returned, has_series=True)
-    return {"readings": [{**each, **own} for each in stepper.readings()]}
+    readings = stepper.readings()
+    if stepper.reporters and not any(readings):
+        # Only as a last resort, because a reporter that remembers earlier steps has seen none here.
+        stepper.reporters.call(stepper.model)
+        readings = [stepper.reporters.added_to({}, stepper.report)]
+    return {"readings": [{**each, **own} for each in readings]}
 
 
 def _stop_after(model: Any, n_steps: int) -> None:

@@ -1,0 +1,167 @@
+"""Call the user's reporters: the functions in the file that `collect.reporters` names.
+
+A model often holds a number that it does not report. No rule can guess every such place, so the
+user says it in Python, in a file beside the unedited model:
+
+    def ill(model):
+        return sum(person.is_ill for person in model.people)
+
+Each public function that the file itself defines is a *reporter*. A run gives what this loop gives:
+
+    for _ in range(steps):
+        model.step()
+        metrics = {"ill": ill(model), **own_metrics}
+
+A class that runs in one call is read once, after that call. The reporters of a function get its
+return value. What a reporter returns goes through `Report.flatten`, like the model's own results.
+
+Reporters take the place of the two sources that are only a last resort: attributes that nobody has
+named, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
+
+Nothing is undone after a reporter, because no list of its possible effects is complete.
+`trials/reporters.py` compares a run with and without the reporters instead.
+
+The file is an ordinary module of the project, so a checkpoint saves its variables. The plain script
+of a run gets a copy of `reporters_in`.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Collection
+from typing import Any
+
+from ..calling.intervention import module_in
+from ..protocol import Unusable, Values, format_error
+from .kept_tables import keep, tables_in
+from .report import Report, listed
+
+KEY = "collect.reporters"
+Functions = dict[str, Callable[[Any], Any]]
+
+
+class BadReporter(Unusable):
+    """The file of reporters has a fault, and the model has none."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(f"{KEY}: {problem}")
+
+
+def reporters_in(file: str, folder: str) -> Functions:
+    """Return the public functions that a file defines, in its order. Imported functions are left out."""
+    module = module_in(file, folder)
+    return {
+        name: value
+        for name, value in vars(module).items()
+        if not name.startswith("_")
+        and inspect.isfunction(inspect.unwrap(value) if callable(value) else value)
+        and value.__module__ == module.__name__
+    }
+
+
+class Reporters:
+    """The reporters of one run, and what they have returned last. Without functions, it is false."""
+
+    def __init__(self, functions: Functions, file: str = "") -> None:
+        self.functions = functions
+        self.file = file
+        self.values: Values = {}
+
+    def __bool__(self) -> bool:
+        return bool(self.functions)
+
+    @classmethod
+    def load(cls, file: str | None, folder: str) -> Reporters:
+        """Import the reporters of a file.
+
+        Raises:
+            BadReporter: the import fails, there is no reporter, or one cannot take a single argument.
+        """
+        if file is None:
+            return cls({})
+        try:
+            reporters = cls(reporters_in(file, folder), file)
+        except Unusable:  # the guard of a trial has stopped it
+            raise
+        except (Exception, SystemExit) as error:
+            raise BadReporter(f"{file} cannot be loaded: {format_error(error)}") from error
+        if not reporters:
+            raise BadReporter(
+                f"{file} defines no public function. Write one such as `def ill(model): return "
+                "model.n_ill`. Imported functions, and names that begin with _, do not count"
+            )
+        for name, function in reporters.functions.items():
+            signature = inspect.signature(function)
+            try:
+                signature.bind(None)
+            except TypeError:
+                raise BadReporter(
+                    f"{reporters.place_of(name)} takes {signature}, but a reporter gets one argument: "
+                    f"the model, or what a function returns. If it is no reporter, rename it to _{name}"
+                ) from None
+        return reporters
+
+    def only(self, names: Collection[str]) -> Reporters:
+        """Return some of the reporters."""
+        functions = {name: each for name, each in self.functions.items() if name in names}
+        return Reporters(functions, self.file)
+
+    def place_of(self, name: str) -> str:
+        """Return a reporter's name with its file and line, as in `ill() in measures.py:3`."""
+        line = inspect.unwrap(self.functions[name]).__code__.co_firstlineno
+        return f"{name}() in {self.file}:{line}"
+
+    def call(self, subject: Any, step: int | None = None) -> None:
+        """Give the model, or a function's return value, to each reporter.
+
+        Raises:
+            BadReporter: one has raised an exception.
+        """
+        for name, function in self.functions.items():
+            try:
+                self.values[name] = function(subject)
+            except Unusable:  # noqa: PERF203 - the guard of a trial has stopped it
+                raise
+            except Exception as error:
+                when = "" if step is None else f" after step {step}"
+                given = f"It got an object of type {type(subject).__name__}"
+                raise BadReporter(
+                    f"{name}() failed{when}: {format_error(error)}\n{given}"
+                ) from error
+
+    def added_to(
+        self,
+        own: Values,
+        report: Report,
+        categories: Collection[str] = (),
+        *,
+        is_call: bool = False,
+    ) -> Values:
+        """Return the metrics of the last `call`, followed by the model's `own`.
+
+        `categories` are the names of the model's other results. For a model that `is_call`, a list is
+        a series, and tables are kept.
+
+        Raises:
+            BadReporter: the model uses one of the names.
+        """
+        metrics: Values = {}
+        for name, value in self.values.items():
+            found = report.flatten({name: value}, has_series=is_call)
+            for each in (name, *found):
+                if each in own or each in categories:
+                    raise BadReporter(
+                        f"{self.place_of(name)} gives {each!r}, which the model reports too. "
+                        "Rename the reporter"
+                    )
+            metrics.update(found)
+            if is_call:
+                keep(report, tables_in(value, (name,)))
+        return {**metrics, **own}
+
+    def without_number(self, report: Report) -> Unusable:
+        """Return the error for a run in which neither the reporters nor the model gave a number."""
+        returned = [f"{name}() returned {value!r:.60}" for name, value in self.values.items()]
+        text = f"no reporter in {self.file} gave a number: {listed(returned)}"
+        # An empty dictionary may still be filled in a longer run, so a short trial must not refuse it.
+        return Unusable(text) if report.dropped.isdisjoint(self.values) else BadReporter(text)

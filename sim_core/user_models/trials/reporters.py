@@ -1,0 +1,130 @@
+"""Try the reporters before the runs, and check during the experiment that they only read.
+
+*Before the runs*, `expect_working` starts a short run with the reporters. It refuses a file that does
+not load, an exception in a reporter, and a name that the model reports too. A model that runs in one
+call cannot be shortened, so the trial is given up after `TRIAL_SECONDS`. The runs then fail with the
+same message if there is a fault.
+
+*During the experiment*, `effects_of_reporters` repeats the run that the check of the seed has chosen,
+once with the reporters and once without. `model_process/trials/reporters.py` says what is compared.
+The check of the seed cannot notice such an effect, because its script calls the reporters too. For
+example, with
+
+    def sampled_wealth(model):
+        return model.random.choice(model.people).wealth
+
+the two repeats end with different generators. The run is then repeated with each reporter alone, and
+a warning names `sampled_wealth`. It is no error, because the loop by hand gives the same numbers.
+"""
+
+from __future__ import annotations
+
+import logging
+import sys
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeout
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.model_process.messages import Request, Response
+from quorumlab.sim_core.user_models.model_process.protocol import Values
+from quorumlab.sim_core.user_models.model_process.reading.reporters import KEY
+from quorumlab.sim_core.user_models.request import binding_of, prepared_request
+from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
+from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS
+
+LOG = logging.getLogger("quorumlab.experiment")
+TRIAL_STEPS = 3
+TRIAL_SECONDS = 10.0
+HAS_EFFECT = Doubt(
+    "reporter-has-effect",
+    "The reporter {subject} draws random numbers or changes the model, so a run without it ends otherwise",
+    advice="Let it only read: use sorted(items) for items.sort(), and a generator of its own such as "
+    "random.Random(0).",
+)
+
+
+def expect_working(settings: ExternalSettings, loaded: LoadedModel) -> None:
+    """Check that the reporters can be loaded and called. One trial serves all points.
+
+    Raises:
+        ConfigurationError: with the file and line of the fault.
+    """
+    if settings.collect.reporters is None:
+        return
+    key = repr([KEY, settings.program, settings.frozen, settings.collect])
+    objection = current_planning_cache().once(key, partial(_objection, settings, loaded))
+    if objection is not None:
+        raise ConfigurationError(objection.removeprefix(f"{KEY}: "), key=KEY)
+
+
+def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
+    # Imported here, because workers need no database.
+    from quorumlab.sim_core.user_models.reuse import has_tried_reporters
+
+    if has_tried_reporters(loaded.checkout.version, settings):
+        return None
+    request = prepared_request(settings, Replicate(1, 0), loaded)
+    if binding_of(settings).is_stepwise:
+        request["steps"] = min(request["steps"], TRIAL_STEPS)
+    request |= {"task": "short_run", "is_protected": True}
+    began = time.monotonic()
+    has_told = False
+
+    def poll() -> None:
+        nonlocal has_told
+        seconds = time.monotonic() - began
+        if seconds > TRIAL_SECONDS + loaded.start_seconds:
+            raise ModelFailed("the model takes too long")
+        if not has_told and seconds > QUIET_SECONDS:
+            has_told = True
+            what = f"starting {name_of(settings.program)} once, to check the reporters"
+            print(f"quorumlab: {what}", file=sys.stderr)
+
+    try:
+        loaded.answer(request, poll)
+    except ModelFailed as error:
+        if str(error).startswith(KEY):
+            return loaded.explained(error)
+        LOG.info("the reporters are not checked ahead: %s", error)  # the runs say why they fail
+    return None
+
+
+def effects_of_reporters(
+    request: Request, ask: Callable[[Request], Iterable[Response]]
+) -> list[Doubt]:
+    """Return a warning if reporters draw random numbers or change the model in the run of a request."""
+
+    def state_with(names: Sequence[str]) -> Values:
+        (response,) = ask(request | {"task": "reporters", "called": names})
+        return response["found"]
+
+    try:
+        without = state_with([])
+        if state_with(without["names"]) == without:
+            return []
+        if state_with([]) != without:
+            return [_unchecked("two runs without them differ too")]
+    except (ModelFailed, RunTimeout) as error:
+        return [_unchecked("a repeat failed: " + error.problem.partition("\n")[0])]
+
+    def has_effect_alone(name: str) -> bool:
+        try:
+            return state_with([name]) != without
+        except (ModelFailed, RunTimeout) as error:  # it may need another reporter
+            LOG.info("the reporter %s cannot be tried alone: %s", name, error)
+            return False
+
+    names = without["names"]
+    culprits = names if len(names) == 1 else list(filter(has_effect_alone, names))
+    return [replace(HAS_EFFECT, subjects=tuple(culprits or [" or ".join(names)]))]
+
+
+def _unchecked(reason: str) -> Doubt:
+    text = "Whether the reporters change the model could not be checked, because {subjects}"
+    return Doubt("reporters-unchecked", text, (reason,))

@@ -1,0 +1,160 @@
+"""`collect.reporters` gives the numbers of the loop by hand, and a bad reporter is refused or noticed."""
+
+import re
+import runpy
+import textwrap
+from pathlib import Path
+
+import pytest
+
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.runs.series import decode_values
+from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.user_models.pool import loaded_model_of
+from tests.support.commands.projects import attempt, first_run, ran, shared_project, write
+from tests.support.own_models.measured import FILES, REPORTERS, town_by_hand
+from tests.support.own_models.replayed import numbers_of_script, stored_numbers
+from tests.support.own_models.without_ledger import SEEDS, Project, warnings_of
+
+STEPS = "simulation.steps=8"
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory):
+    with shared_project(tmp_path_factory, FILES) as folder:
+        yield Project(folder, {})
+
+
+def test_stepped_model_that_reports_nothing(project):
+    run = project.run("town.py:Town", REPORTERS, STEPS, is_checked=True)
+    expected = town_by_hand(SEEDS[0], 8)
+    assert run.series == expected
+    assert run.metrics == {name: values[-1] for name, values in expected.items()}
+    assert (run.details["reproducible"], warnings_of(run)) == (True, "")
+
+
+def test_reporters_come_before_own_metrics_and_the_script_repeats_them(project):
+    done = ran(
+        "--model", "town.py:Counted", f"collect.reporters={project.folder}/measures.py", STEPS
+    )
+    run = done.runs[1]
+    expected = {name: values[-1] for name, values in town_by_hand(SEEDS[1], 8).items()} | {"day": 8}
+    assert list(stored_numbers(run).items()) == list(expected.items())
+    assert numbers_of_script(run) == expected
+    assert done.binding["metrics"].startswith(
+        "from the reporters in measures.py; also from metrics()"
+    )
+    assert not done.warnings
+
+
+@pytest.mark.parametrize(("model", "file"), [("simulate", "of_result"), ("Shop", "of_shop")])
+def test_model_that_runs_in_one_call(project, model, file):
+    run = project.run(f"shop.py:{model}", f"collect.reporters={file}.py", is_checked=True)
+    waits = [each.wait for each in runpy.run_path("shop.py")["simulate"](seed=SEEDS[0])]
+    assert run.metrics == {"longest": max(waits), "waits": waits[-1]}
+    assert run.series["waits"] == waits
+    assert run.details["categories"] == {"mood": "calm" if max(waits) < 1 else "angry"}
+    assert run.details["reproducible"]
+    assert [each["code"] for each in run.details["warnings"]] == ["last-value"]
+
+
+@pytest.mark.usefixtures("project")
+def test_killed_run_keeps_what_a_reporter_remembers():
+    spec = first_run("town.py:Town", REPORTERS, STEPS, "checkpoint.every=5")
+    running = simulate(spec)
+    first = next(running)
+    loaded_model_of(spec.config).process().close()  # SIGKILL
+    running.close()
+    (last,) = simulate(spec, first.checkpoint)
+    assert (last.first_step, warnings_of(last)) == (5, "")
+    assert decode_values(last.series["average"]) == town_by_hand(SEEDS[0], 8)["average"][5:]
+
+
+@pytest.mark.usefixtures("project")
+def test_runs_that_share_a_warm_up():
+    change = "intervention.step=5", "intervention.rate=0.1,0.9", "checkpoints=true"
+    done = ran(
+        "-m", "--model", "town.py:Town", REPORTERS, STEPS, *change, "experiment.replicates=1"
+    )
+    for run, rate in zip(done.runs, (0.1, 0.9), strict=True):
+        expected = town_by_hand(SEEDS[0], 8, change=(5, rate))
+        assert stored_numbers(run) == {name: values[-1] for name, values in expected.items()}
+    assert not done.warnings
+
+
+def test_edit_of_what_the_reporters_import_gives_new_runs(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": "def f(): return object()", "unit.py": "SCALE = 2"})
+    write({"r.py": "from unit import SCALE\ndef size(result): return SCALE"})
+    command = "--model", "m.py:f", "collect.reporters=r.py", "check_seed=false"
+    first = ran(*command)
+    write({"plot.py": "print(1)"})
+    assert ran(*command).keys == first.keys
+    write({"unit.py": "SCALE = 3"})
+    assert (first.values("size"), ran(*command).values("size")) == ([2, 2], [3, 3])
+
+
+@pytest.mark.parametrize(
+    ("model", "file", "message"),
+    [
+        ("town.py:Town", "absent.py", r"there is no file .*absent\.py"),
+        ("town.py:Town", "measures.py:ill", "expected a Python file"),
+        ("town.py:Town", "syntax.py", r"cannot be loaded: SyntaxError.*syntax\.py:2"),
+        ("town.py:Town", "private.py", "private.py defines no public function"),
+        ("town.py:Town", "signature.py", r"share\(\) in signature.py:1 takes \(model, kind\)"),
+        ("town.py:Town", "raises.py", r"dead\(\) failed after step 1: Attrib.*raises\.py:2"),
+        ("shop.py:simulate", "raises.py", r"dead\(\) failed: Attrib.*raises\.py:2.*type list"),
+        ("town.py:Counted", "clash.py", r"day\(\) in clash.py:1 gives 'day', which the model"),
+        ("town.py:Town", "no_number.py", r"no reporter .* gave a number: people\(\) returned \["),
+        ("script.py", "measures.py", "script.py is a script.*collect.attributes"),
+        ("echo {seed}", "measures.py", "is a command.*collect.file"),
+    ],
+)
+@pytest.mark.usefixtures("project")
+def test_bad_reporters_are_refused_before_the_runs(model, file, message):
+    refused = attempt("--model", model, f"collect.reporters={file}", "experiment.name=refused")
+    assert refused.code == 2, refused.out + refused.err
+    assert re.search(f"collect.reporters: .*{message}", refused.err, re.DOTALL), refused.err
+    assert not Path("workspace/experiments/refused").exists()
+
+
+@pytest.mark.parametrize(
+    ("model", "file", "culprit"),
+    [
+        ("town.py:Town", "draws.py", "sample"),
+        ("town.py:Town", "heals_late.py", "cured"),
+        ("shop.py:simulate", "sorts.py", "median"),
+    ],
+)
+def test_reporter_with_an_effect_is_named(project, model, file, culprit):
+    steps = [STEPS] if "Town" in model else []
+    run = project.run(model, f"collect.reporters={file}", *steps, is_checked=True)
+    (warning,) = run.details["warnings"]
+    assert (warning["code"], warning["subjects"]) == ("reporter-has-effect", [culprit])
+
+
+@pytest.mark.parametrize(
+    ("model", "expected"),
+    [("Diary", {"history": 200}), ("nested", {"served": 4}), ("objects", {"count": 3})],
+)
+def test_reporter_in_the_error_works(project, tmp_path, model, expected):
+    with pytest.raises(ModelFailed, match="reported no number") as failed:
+        project.run(f"silent.py:{model}")
+    key, example = re.search(
+        r"(?s)set (collect.reporters=\S+)\n\n(.*?return .*?)\n", str(failed.value)
+    ).groups()
+    files = {"silent.py": Path("silent.py").read_text(), "measures.py": textwrap.dedent(example)}
+    assert Project(tmp_path, files).run(f"silent.py:{model}", key).metrics == expected
+
+
+def test_key_in_the_warning_reads_the_list(project):
+    warning = warnings_of(project.run("silent.py:DatedDiary", STEPS))
+    key = re.search(r"as in (\S+\])", warning)[1]
+    assert project.run("silent.py:DatedDiary", STEPS, key).metrics == {"history.-1": 16}
+
+
+def test_error_names_the_method_that_takes_the_parameters(project):
+    with pytest.raises(ConfigurationError, match="available: until") as refused:
+        first_run("silent.py:Bank", "parameters.tellers=3")
+    model = re.search(r"--model (\S+)", str(refused.value))[1]
+    assert project.run(model, "parameters.tellers=3").metrics == {"served": 30}
