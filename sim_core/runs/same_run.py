@@ -120,8 +120,11 @@ class RunContent:
         tables = descriptions(details)
         # JSON has no infinity. The ledger has None in its place, and the sign among the details.
         infinite = {name: sign * math.inf for name, sign in details.get(INFINITE, {}).items()}
+        # A string may be a path or the time of day, so categories count only if a run has nothing else.
+        categories = {} if results else details.get("categories", {})
+        shares = {f"{name}={value}": 1.0 for name, value in categories.items()}
         return cls(
-            results={**results, **infinite},
+            results={**results, **infinite, **shares},
             tables={name: each.sha256 for name, each in tables.items()},
             read_table=lambda name: _read_table(table_file(name, tables), files),
         )

@@ -149,6 +149,8 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
         old, new = replace(old, results=row.summary or {}), replace(new, results=last.metrics)
     found = compare_contents(old, new, old_is_stored=True)
     agrees = found.is_same(Part.HEAD)
+    if not row.summary and found.differing(Part.RESULT):  # its categories, which no head covers
+        agrees = False
     if not agrees and (is_older or is_read_anew):
         agrees = _has_same_results(found, console)
     agrees = _has_same_tables(found, own, row, last, console) and agrees

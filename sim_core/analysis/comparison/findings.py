@@ -189,8 +189,9 @@ class Report:
         if not self.outcomes:
             return self
         places = {name: place for place, name in enumerate(self.outcomes)}
-        points = {c.point: place for place, c in reversed([*enumerate(self.comparisons)])}
-        kept = (c for c in (*self.comparisons, *self.of_expressions) if c.metric in places)
+        every = (*self.comparisons, *self.of_expressions)
+        points = {c.point: place for place, c in reversed([*enumerate(every)])}
+        kept = (c for c in every if c.metric in places)
         return replace(
             self,
             comparisons=tuple(sorted(kept, key=lambda c: (points[c.point], places[c.metric]))),
