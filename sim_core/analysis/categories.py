@@ -66,7 +66,7 @@ def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
         values = _values_of(runs, name)
         is_in_all = all(name in categories_of(run) for run in runs)
         is_constant = is_in_all and len(values) == 1
-        is_unique = len(values) > min(MAX_VALUES, NEARLY_EVERY_RUN * len(runs))
+        is_unique = len(values) > MAX_VALUES or _identifies_runs(runs, name, len(values))
         if is_constant or is_unique or _repeats_setting(runs, name):
             continue
         for value in values:
@@ -86,6 +86,18 @@ def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
         if len(values) > MAX_VALUES:
             break
     return list(values)
+
+
+def _identifies_runs(runs: Sequence[RunRecord], name: str, n_values: int) -> bool:
+    """Return whether hardly any value recurs with another seed, or in another run if all have one seed."""
+    if all(run.pairing == runs[0].pairing for run in runs):
+        return n_values > NEARLY_EVERY_RUN * len(runs)
+    cases = set()
+    for run in runs:
+        cases.add((categories_of(run).get(name), run.pairing))
+        if n_values <= NEARLY_EVERY_RUN * len(cases):
+            return False
+    return True
 
 
 def _repeats_setting(runs: Iterable[RunRecord], name: str) -> bool:

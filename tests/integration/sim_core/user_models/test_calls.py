@@ -23,7 +23,7 @@ def corner(exits=((0, 0), (4, 4))): return (4, 4) in exits
 def mix(shares={"car": 0.5, "bus": 0.5}): return sum(shares.values())
 def typo(infection=0.1, **options): return 100 * infection + options.get("extra", 0)
 def pair(): return 2.0, 0.5
-def nested(): return {"days": 3, "wait": {"mean": 2.0}, "queue": [1, 3, 2], "city": "Rome"}
+def nested(): return {"days": 3, "wait": {"mean": 2.0}, "queue": [1, 3, 2], "city": {"Rome"}}
 def named():
     wait, busy = 2, 0.5
     return wait, busy
