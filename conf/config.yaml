@@ -25,6 +25,9 @@ experiment:
 # Points to compare, as LABEL: [overrides]. If empty, the base configuration is the only point.
 points: {}
 
+# What the study measures; see docs/guides/metrics.md. By default, quorumlab chooses.
+# outcomes: {peak: "max(ill)", rate: dead / size}
+
 output:
   tables: true # verdicts, result tables, the report and paper/
   plots: true

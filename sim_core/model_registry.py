@@ -208,11 +208,11 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
         ConfigurationError: the model has no such metric.
     """
     found = load_model(config.model)
-    known = [*found.metrics, *RESOURCES, COST, LENGTH]
+    known = [*found.metrics, *RESOURCES, COST, LENGTH, *getattr(config, "named_outcomes", ())]
     for name in filter(is_malformed, directed(names)):
         if name not in (*known, *metrics_of(found, config)):
             raise ConfigurationError(
-                f"cannot read {name!r}. {FORMS}. To add up metrics, use comparison.cost. "
+                f"cannot read {name!r}. {FORMS}. For arithmetic, name an outcome: outcomes.NAME=FORMULA. "
                 "If the model reports a metric of this name, declare it under metrics",
                 key=key,
             )

@@ -173,7 +173,7 @@ class _Dispatcher:
         self._shown_at, self._has_later_rounds = time.monotonic(), False
         self._asked_before = plan.asked_before
         self._followers = Followers(session)
-        self._has_unseen_metrics = any(
+        self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
             named_metrics(session.config.model_dump(mode="json")).values()
         )
 

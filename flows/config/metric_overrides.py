@@ -8,6 +8,7 @@ KEYS = re.compile(
     r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
     r"|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
 )
+OUTCOME = re.compile(r"\+*outcomes\..+")
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
 QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'
 PLAIN = r"""[^()'"\\]"""
@@ -28,8 +29,12 @@ def quote_expressions(override: str) -> str:
     comparison.metrics=['mean(ill[2:]):lower', 'max(ill)', length]
     >>> print(quote_expressions("comparison.cost={max(ill): 2}"))
     comparison.cost={max\(ill\): 2}
+    >>> print(quote_expressions("outcomes.worst=max(ill[5:], dead) / 2"))
+    outcomes.worst='max(ill[5:], dead) / 2'
     """
     key, equals, value = override.partition("=")
+    if OUTCOME.fullmatch(key) and re.search(r"[][()<>=!^`]", value) and "'" not in value:
+        return override if value.startswith('"') else f"{key}='{value}'"
     return key + equals + EXPRESSION.sub(_quoted, value) if KEYS.fullmatch(key) else override
 
 

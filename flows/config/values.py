@@ -36,6 +36,7 @@ from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
+from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
@@ -140,9 +141,12 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     known.remove(INTERPOLATIONS)  # users cannot set it
     if values["model"] == "external" and SECTION in values:
         _drop_variable_named_intervention(values, config_name, overrides)
+    # Up to 0.6.0, `outcomes` was free as a name for a user's own variable. It still is, if used so.
+    is_setting = OUTCOMES in load_model(values["model"]).settings.model_fields
+    if OUTCOMES in values and not is_setting and _is_referred_to(OUTCOMES, overrides, is_top=True):
+        del values[OUTCOMES]
     for key in [key for key in values if key not in known]:
-        texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
-        if key == "hydra" or re.search(rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts):
+        if key == "hydra" or _is_referred_to(key, overrides):
             # If `hydra` has variables that this model does not get, `check_variables` says so.
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
@@ -157,6 +161,13 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             )
         elif files_read():
             expect_known("key", [key], known, key)
+
+
+def _is_referred_to(key: str, overrides: Sequence[str], *, is_top: bool = False) -> bool:
+    """Return whether an interpolation names a key. With `is_top`, `${parameters.KEY}` does not count."""
+    texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
+    before = r"([^}]*[ :,]|\.+)?" if is_top else r"([^}]*[ .:,])?"
+    return re.search(rf"\$\{{{before}{re.escape(key)}\b", texts) is not None
 
 
 def _drop_variable_named_intervention(

@@ -26,7 +26,7 @@ from quorumlab.flows.python.batch_results import BatchResults
 from quorumlab.flows.python.load_results import experiments, load
 from quorumlab.flows.python.notebook.kernel import brief_errors, is_in_kernel
 from quorumlab.flows.python.notebook.progress import NotebookProgress
-from quorumlab.flows.python.plain_arguments import Arguments
+from quorumlab.flows.python.plain_arguments import Arguments, outcome_overrides
 from quorumlab.flows.python.results import Results
 from quorumlab.flows.services.mlflow_pages import store_passed_over
 from quorumlab.flows.terminal.findings import show_warning
@@ -52,6 +52,7 @@ def run(
     model: ModelArgument = None,
     parameters: Mapping[str, Any] | pd.DataFrame | None = None,
     intervention: Mapping[str, Any] | None = None,
+    outcomes: Mapping[str, str] | None = None,
     replicates: int | None = None,
     steps: int | None = None,
     name: str | None = None,
@@ -74,6 +75,9 @@ def run(
         intervention: A change in mid-run, such as `{"step": 400, "tax": [0, 0.01]}`. The other names
             are attributes of the model, or the arguments of the function under `"apply"`. Lists are
             swept, and the steps before the change are simulated once for each seed.
+        outcomes: The numbers that the answer is about, by name, such as `{"peak": "max(ill)"}`. Each is
+            an expression, a numeric parameter, or arithmetic between these. By default, quorumlab
+            chooses them.
         replicates: Runs of each point.
         steps: Steps of each run.
         name: Name of the experiment; by default one that is made from its settings.
@@ -98,6 +102,7 @@ def run(
         [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
+    overrides = (*overrides, *outcome_overrides(outcomes))
     arguments = Arguments(
         overrides, model, parameters, settings, workspace, orchestrator, intervention
     )

@@ -69,6 +69,8 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
     """
     import pandas as pd
 
+    from quorumlab.sim_core.analysis.plain_tables import steps_with_plain_names  # imports pandas
+
     with opened(chosen_workspace(workspace)) as (place, ledger):
         name = experiment_called(ledger, name)
         experiment = find_experiment(ledger, name)
@@ -97,7 +99,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             place.experiment(name),
             config,
             runs_frame(found.records),
-            found.steps,  # read while the ledger is open
+            steps_with_plain_names(found.steps),  # read while the ledger is open
             pd.DataFrame(points),
             found,
             conclude,

@@ -8,6 +8,7 @@ a key with its value, and each point is a row of these.
 from __future__ import annotations
 
 import operator
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -15,7 +16,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from quorumlab.flows.config.given import Given
-from quorumlab.flows.config.overrides import choices_of, override_value
+from quorumlab.flows.config.overrides import choices_of, override_value, quoted
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.sweeps import key_of
 from quorumlab.flows.environment import is_in_flow, worker_overrides
@@ -80,7 +81,7 @@ class Arguments:
         """Return factors in which a plain name stands for a parameter of the user's model."""
         if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
             return factors
-        own = {*ExternalExperiment.model_fields, *groups()}
+        own = {*ExternalExperiment.model_fields, *groups()} - {"outcomes"}
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:
             own.remove("intervention")  # a model may have a parameter of that name
@@ -196,6 +197,27 @@ class Arguments:
         values = {key_of(word): word.partition("=")[2].strip("'\"") for word in self.overrides}
         workspace = chosen_workspace(self.workspace or values.get("workspace"))
         return Place(workspace, str(self.settings["name"] or values.get(KEYS["name"], "")))
+
+
+def outcome_overrides(outcomes: Mapping[str, str] | None) -> list[str]:
+    """Return the overrides that name outcomes.
+
+    Raises:
+        ConfigurationError: The argument is no dictionary of strings.
+    """
+    if outcomes is None:
+        return []
+    is_mapping = isinstance(outcomes, Mapping)
+    if not is_mapping or not all(
+        isinstance(part, str) for pair in outcomes.items() for part in pair
+    ):
+        raise ConfigurationError(
+            'outcomes: expected names with formulas as strings, such as {"peak": "max(ill)"}. '
+            "To compute a number with a function, use collect.reporters"
+        )
+    names = (re.sub(r'["\\]', r"\\\g<0>", name) for name in outcomes)
+    pairs = zip(names, outcomes.values(), strict=True)
+    return [f'outcomes."{name}"={quoted(formula)}' for name, formula in pairs]
 
 
 def _setting(name: str, value: Any) -> str:

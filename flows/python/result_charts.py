@@ -20,7 +20,6 @@ from quorumlab.tasks.report.notebook import notebook_view
 
 if TYPE_CHECKING:
     import altair as alt
-    import pandas as pd
 
 
 class ResultCharts:
@@ -28,7 +27,6 @@ class ResultCharts:
 
     name: str
     state: str
-    steps: pd.DataFrame
     _results: ExperimentResults
     _conclude: Callable[[], Findings]
 
@@ -38,7 +36,7 @@ class ResultCharts:
             if name in (None, each):
                 return chart
             names.append(each)
-        metrics = metric_names(self._results.records)
+        metrics = metric_names((self._conclude().outcomes or self._results).records)
         if name in metrics:
             return self._chart_of(name)
         if name is not None and (found := self._chart_without_a_file(name)) is not None:
@@ -75,7 +73,7 @@ class ResultCharts:
         return intervals(finished, [metric], Colours(self._results.labels))
 
     def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
-        for _, charts in self._conclude().charts(lambda _: [self.steps]):
+        for _, charts in self._conclude().charts(lambda _: [self._results.steps]):
             yield from ((for_file(name, charts), chart) for name, chart in charts.items())
 
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:

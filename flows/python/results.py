@@ -25,7 +25,7 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.choice import questions_of
+from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.messages import expect_known, listed
@@ -51,7 +51,7 @@ class Results(RunData, ResultCharts):
     runs: pd.DataFrame = field(repr=False)
     """A row per run: label, the point's values, replicate, state, ledger head, metrics."""
     steps: pd.DataFrame = field(repr=False)
-    """A row per run and step."""
+    """A row per run and step. The last columns repeat the swept parameters under their plain names."""
     points: pd.DataFrame = field(repr=False)
     """A row per point and metric: n, mean, 95 % interval, standard deviation."""
     _results: ExperimentResults = field(repr=False)
@@ -78,7 +78,8 @@ class Results(RunData, ResultCharts):
     def means(self) -> pd.DataFrame:
         """A row for each point, by its label: its parameters, and the mean of each metric.
 
-        If a result has the name of a swept parameter, that parameter is `parameters.NAME`.
+        If a result has the name of a swept parameter, that parameter is `parameters.NAME`. The last
+        columns have the outcomes that quorumlab has chosen for the answer, such as `max(ill)`.
 
         Examples:
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
@@ -86,7 +87,8 @@ class Results(RunData, ResultCharts):
         """
         from quorumlab.sim_core.analysis.plain_tables import means_frame
 
-        return means_frame(self._results)
+        has_answer = method_of(for_reading(self.config)).traits.is_sample
+        return means_frame(self._results, self._conclude().outcomes if has_answer else None)
 
     @property
     def warnings(self) -> list[str]:

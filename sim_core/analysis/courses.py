@@ -63,6 +63,8 @@ class Course(NamedTuple):
     values: Values | None = None
     has_gaps: bool = False
     """Whether it lacks a value somewhere between its first and its last."""
+    is_even: bool = False
+    """Whether it changes by the same amount at each step."""
 
     def at(self, step: float) -> float:
         """Return the last value up to a step, or NaN if there is none."""
@@ -109,6 +111,7 @@ def course_of(values: Values, steps: Values | None = None) -> Course | None:
         drift=drift,
         end_height=end_height,
         has_gaps=bool(places[-1] - places[0] >= len(places)),
+        is_even=bool(np.allclose(np.diff(scaled, 2), 0, atol=1e-12)),
     )
     return course if steps is None else course._replace(steps=steps[places], values=values)
 

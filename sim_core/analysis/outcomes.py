@@ -10,13 +10,15 @@ A metric's name stands for its last value. For many metrics that is the wrong nu
     it rises and falls back                         height and time of its peak
     it falls and recovers                           its lowest value, and the time of that
     it is a list of observations                    their mean and standard deviation
+    it is logged with the time of each event        its mean over time
     it has a value for each agent                   their mean and standard deviation
-    it is missing in some runs                      the share of these, and its value in the others
+    it is missing in some runs of a point           the share of these, and its value in the others
     runs end early                                  their length, and the share of such runs
     it repeats a setting, or alone never changes    its value, as a minor outcome
 
-A metric that the user has named or described stays its last value, because nightly studies and
-stopping rules rely on that meaning. The other metrics are *open*. A *minor* outcome is probably an
+If the study names its outcomes (`named_outcomes.py`), nothing is chosen. A metric that a setting such as
+`experiment.until` names stays its last value, and so does one that the model itself describes. The other
+metrics are *open*, also if the user has given them a direction or a unit. A *minor* outcome is probably an
 input or a by-product. It is still tested, but cannot weaken the tests of the main outcomes.
 
 The choice never compares points, so it knows nothing of the factors' effects. If it preferred what
@@ -49,8 +51,7 @@ points, and would seem to fall where few runs end.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, compress
 from typing import Any
@@ -69,7 +70,7 @@ from quorumlab.sim_core.metrics.expressions import (
 )
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import PREFIX
-from quorumlab.sim_core.metrics.outcomes import SETTING, Outcome, Statistic, dictionary_of
+from quorumlab.sim_core.metrics.outcomes import SETTING, Outcome, Statistic
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import State
 
@@ -77,24 +78,29 @@ Evaluate = Callable[[Sequence[str]], Sequence[Mapping[str, float | None]]]
 """Returns the values of some expressions for each run. It leaves out those that it cannot evaluate."""
 NOTABLE = 0.05
 """From this share on, runs without a value get an outcome. A smaller share only gets a caution."""
-MANY_ENTRIES = 12
-"""A dictionary with more entries holds data, such as a value for each agent, and not results."""
 BEFORE_LENGTH = 4
 """At most so many outcomes precede the length of the runs, which has no place in the model's order."""
 EXTREMES = (".min", ".max")
 
 
 def with_outcomes(
-    runs: Sequence[RunRecord], evaluate: Evaluate, named_by_us: Collection[str] = (LENGTH,)
+    runs: Sequence[RunRecord],
+    evaluate: Evaluate,
+    named_by_us: Collection[str] = (LENGTH,),
+    kept: Sequence[Outcome] = (),
 ) -> list[RunRecord]:
     """Return the runs with the outcomes' values in their `metrics`, and their list in `meanings`.
 
     To compare two experiments, pass the runs of both, so that they get the same outcomes.
     `named_by_us` are the metrics that quorumlab has put into `Meanings.named`. They stay open, although
-    the metrics that the user has put there do not.
+    the metrics that the user has put there do not. The `kept` outcomes are those of an earlier choice.
+    They come first, whatever the runs do now.
     """
     meanings, known = meanings_of(runs), metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
+    if meanings.defined:
+        given = [Outcome(name, name, is_given=True) for name in meanings.defined if name in known]
+        return _with_chosen(runs, [run.metrics for run in runs], outcomes=tuple(given))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
     if LENGTH not in known and any(_have_unequal_ends(finished, metric) for metric in metrics):
         metrics, named_by_us = [*metrics, LENGTH], [*named_by_us, LENGTH]
@@ -104,7 +110,8 @@ def with_outcomes(
     proposals = {metric: chooser.proposal(metric) for metric in metrics}
     names = [each.name for own in proposals.values() for each in (*own.first, *own.further)]
     values = [run.metrics for run in runs]
-    wanted = [name for name in names if name not in known]
+    names += [each.name for each in kept]
+    wanted = [name for name in dict.fromkeys(names) if name not in known]
     if wanted:
         columns, pairs = MetricColumns(), zip(values, evaluate(wanted), strict=True)
         values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
@@ -112,15 +119,27 @@ def with_outcomes(
     if LENGTH not in known and LENGTH in proposals and len({*table.values(LENGTH)}) == 1:
         del proposals[LENGTH]  # a series has ended early, but its run has not
     outcomes = chooser.ordered(proposals, table)
-    added = tuple(name for name in table.names if name not in known)
+    first = {each.name: each for each in kept if each.name in table.names}
+    outcomes = [*first.values(), *(each for each in outcomes if each.name not in first)]
+    return _with_chosen(
+        runs,
+        map(table.with_events, runs, values),
+        outcomes=tuple(outcomes),
+        added=tuple(name for name in table.names if name not in known),
+        notes=tuple(chooser.notes(outcomes)),
+    )
+
+
+def _with_chosen(
+    runs: Sequence[RunRecord], metrics: Iterable[RunMetrics], **chosen: Any
+) -> list[RunRecord]:
+    """Return the runs with other metrics, and with the `chosen` fields in their meanings."""
     # The runs of each experiment share their descriptions, such as units, and keep them.
-    own = {id(run.meanings): run.meanings for run in runs}
-    chosen: dict[str, Any] = {"outcomes": tuple(outcomes), "added": added}
-    chosen["notes"] = tuple(chooser.notes(outcomes))
-    own = {key: replace(each, **chosen) for key, each in own.items()}
+    distinct = {id(run.meanings): run.meanings for run in runs}
+    meanings = {key: replace(each, **chosen) for key, each in distinct.items()}
     return [
-        replace(run, metrics=table.with_events(run, found), meanings=own[id(run.meanings)])
-        for run, found in zip(runs, values, strict=True)
+        replace(run, metrics=own, meanings=meanings[id(run.meanings)])
+        for run, own in zip(runs, metrics, strict=True)
     ]
 
 
@@ -191,12 +210,12 @@ class _Chooser:
         self._named_by_us = named_by_us
         self._meanings, self._metrics = meanings, metrics
         self.series = Proposer(runs)
-        self._n_entries = Counter(filter(None, map(dictionary_of, metrics)))
 
     def is_open(self, metric: str) -> bool:
-        """Return whether to choose outcomes for a metric. A named or described one keeps its meaning."""
+        """Return whether to choose outcomes for a metric. A named one keeps its meaning."""
         meanings = self._meanings
-        if metric in meanings.declared or metric.removeprefix(PREFIX) in meanings.declared:
+        is_declared = not meanings.declared.keys().isdisjoint([metric, metric.removeprefix(PREFIX)])
+        if is_declared and not meanings.is_described_by_user:
             return False
         return metric in self._named_by_us or not meanings.is_asked_for(metric)
 
@@ -244,6 +263,8 @@ class _Chooser:
         first: list[Outcome] = []
         further: list[Outcome] = []
         for metric, proposal in proposals.items():
+            if metric == self.series.clock and self.is_open(metric):
+                continue
             variable = self._variable_of(metric) if self.is_open(metric) else ""
             if variable and metric.endswith(EXTREMES) and f"{variable}.std" in table.names:
                 continue  # the standard deviation says more than the lowest and the highest agent
@@ -290,13 +311,13 @@ class _Chooser:
         return not (_are_equal(lowest, highest) or are_events([*lowest, *highest]))
 
     def _of_gaps(self, outcome: Outcome, table: _Table) -> Iterator[Outcome]:
-        """Yield the share of runs without a value, if it is notable."""
+        """Yield the share of runs without a value, if it is notable and not decided by the point alone."""
         metric, names = outcome.metric, [outcome.name]
         # A series that breaks off for good, as by an overflow, still has a mean and a peak.
         if not any(course.has_gaps for course in self.series.courses.get(metric, ())):
             names.append(metric)
         shares = {name: 1 - np.isfinite(table.values(name)).mean() for name in names}
-        notable = [name for name in names if NOTABLE <= shares[name] < 1]
+        notable = [name for name in names if shares[name] >= NOTABLE and _is_by_chance(name, table)]
         if self.is_open(metric) and notable:
             name = max(notable, key=shares.__getitem__)
             what = "finite value" if np.isinf(table.values(name)).any() else "value"
@@ -330,16 +351,22 @@ class _Chooser:
             if not self.is_open(outcome.metric):
                 continue
             values = table.values(outcome.name)
-            is_data = self._n_entries[outcome.dictionary] > MANY_ENTRIES
             repeats = ""
             if len(np.unique(values[np.isfinite(values)])) > 1:  # constants agree without repeating
                 key = values.tobytes()
                 is_echo = outcome.name == outcome.metric and key in settings
                 original = SETTING if is_echo else earlier.setdefault(key, outcome.name)
                 repeats = "" if original == outcome.name else original
-            is_minor = outcome.is_minor or is_data or bool(repeats)
+            is_minor = outcome.is_minor or outcome.is_data or bool(repeats)
             found[outcome] = outcome._replace(is_minor=is_minor, repeats=repeats)
         return [found.get(outcome, outcome) for outcome in outcomes]
+
+
+def _is_by_chance(name: str, table: _Table) -> bool:
+    """Return whether some point has both runs with a value and runs without one."""
+    has_value = np.isfinite(table.values(name)).tolist()
+    labels = [run.label for run in table.runs]
+    return len({*zip(labels, has_value, strict=True)}) > len({*labels})
 
 
 def _are_equal(values: Values, others: Values) -> bool:

@@ -18,6 +18,7 @@ from typing import Any
 import pandas as pd
 
 from quorumlab.sim_core.analysis.batch_rows import rows_of_runs
+from quorumlab.sim_core.analysis.frames import without_settings
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
@@ -41,8 +42,13 @@ def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
     return frame
 
 
-def means_frame(results: ExperimentResults) -> pd.DataFrame:
-    """Return a row for each point, by its label: what varies, the means, and the other parameters."""
+def means_frame(
+    results: ExperimentResults, outcomes: ExperimentResults | None = None
+) -> pd.DataFrame:
+    """Return a row for each point, by its label: what varies, the means, and the other parameters.
+
+    The means of the chosen `outcomes`, such as `max(ill)`, come last.
+    """
     runs = {run.label: run for run in results.records}
     points = [runs.get(label) for label in results.labels]
     varied = _columns(_of_point(run) if run else {} for run in points)
@@ -62,9 +68,22 @@ def means_frame(results: ExperimentResults) -> pd.DataFrame:
     for key, values in fixed.items():
         columns.setdefault(key.removeprefix(SECTION), values)
     columns |= {name: values for name, values in usage.items() if name not in columns}
+    if outcomes is not None:
+        added = [
+            each.name for each in outcomes.meanings.outcomes if each.name in outcomes.meanings.added
+        ]
+        columns |= _means(outcomes.points, [name for name in added if name not in columns])
     # pandas cannot group by a name that both the index and a column have.
     index = pd.Index(results.labels, name=None if "label" in columns else "label")
     return pd.DataFrame(columns, index=index)
+
+
+def steps_with_plain_names(steps: pd.DataFrame) -> pd.DataFrame:
+    """Return the steps with a last column for each swept parameter whose plain name no series has."""
+    settings = [name for name in steps if name not in without_settings(steps)]
+    plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
+    added = {name: steps[key] for name, key in plain.items() if name not in steps}
+    return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
 
 
 def _of_point(run: RunRecord) -> dict[str, Any]:

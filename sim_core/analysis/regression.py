@@ -32,7 +32,7 @@ from quorumlab.sim_core.analysis.comparison.report import compare_pairs
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.measurements import is_measured
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric, directed
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.runs.point_values import flatten
@@ -120,8 +120,9 @@ class Regression:
 
     @property
     def worse(self) -> list[str]:
-        """Sentences on what is lost, or significantly worse by more than the smallest effect."""
-        found = list(filter(is_worse, self.comparisons)) or filter(is_worse, self.overall)
+        """Sentences on what is lost, and on outcomes that are clearly worse by more than the smallest effect."""
+        told = self.of_outcomes
+        found = list(filter(is_worse, told.comparisons)) or filter(is_worse, told.overall)
         return [*(each.sentence for each in found), *self.lost]
 
 
@@ -200,7 +201,9 @@ def compare_versions(
         "Metrics without earlier values": sorted(
             asked.keys() - defined(before) - {*meanings.added}
         ),
-        NO_DIRECTION: sorted({c.metric for c in told if c.meaning.better == Direction.NEITHER}),
+        NO_DIRECTION: sorted(
+            {c.metric for c in told if _lacks_direction(c.metric, meanings, c.meaning)}
+        ),
         "Too few replicates to rule out a change": [
             f"{c.metric} of {c.point}" for c in told if c.verdict == Verdict.TOO_FEW
         ],
@@ -223,6 +226,13 @@ def compare_versions(
             if len(pairs[c.point].now) < len(pairs[c.point].earlier(c.metric))
         ),
     )
+
+
+def _lacks_direction(name: str, meanings: Meanings, meaning: Metric) -> bool:
+    """Return False also for the time of a peak, if its metric has a direction: nothing is left to declare."""
+    outcome = meanings.outcome(name)
+    of_metric = meanings.of(outcome.metric) if outcome else meaning
+    return meaning.better == of_metric.better == Direction.NEITHER
 
 
 def same_points(

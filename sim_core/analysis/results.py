@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_n
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_doubts, run_warnings
 from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
 from quorumlab.sim_core.analysis.units import Units
+from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
@@ -119,16 +120,25 @@ def collect_results(
     metrics: Sequence[str] = (),
     units: Units | None = None,
     with_series: bool = True,
+    outcomes: Mapping[str, Definition] | None = None,
 ) -> ExperimentResults:
     """Return an experiment's results so far, with the expressions among `metrics`.
 
-    To compare experiments, read each with their `shared_units`.
+    To compare experiments, read each with their `shared_units`, and with the same named `outcomes`.
     """
     experiment = ledger.experiment(name)
     assert experiment is not None
     points = experiment.points
     labels, values = ([point[key] for point in points] for key in ("label", "values"))
     records = run_records(
-        ledger, name, labels, values, executions, metrics, units, with_series=with_series
+        ledger,
+        name,
+        labels,
+        values,
+        executions,
+        metrics,
+        units,
+        with_series=with_series,
+        outcomes=outcomes,
     )
     return ExperimentResults(records, points, ledger)

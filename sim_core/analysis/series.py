@@ -115,9 +115,11 @@ def with_expressions(
     ended = [record for record in records if record.metrics]
     stored = stored_series(ledger, ended)
     expressions = {
-        text: replace(found, series=stored[found.series])
+        text: replace(found, series=stored[found.series], clock=stored.get(found.clock or ""))
         for text in wanted
-        if (found := parse_expression(text, stored)) is not None and found.series in stored
+        if (found := parse_expression(text, stored)) is not None
+        and found.series in stored
+        and (found.clock is None or found.clock in stored)
     }
     rest = [text for text in wanted if text not in (*expressions, LENGTH)]
     if rest and any(descriptions(record.details) for record in ended):
@@ -126,7 +128,8 @@ def with_expressions(
         records = TableMetrics(ledger.workspace, records).added(rest)
     needs_length = LENGTH in wanted or any(each.window for each in expressions.values())
     needs_all = needs_length and not all(map(_knows_length, ended))
-    needed = None if needs_all else {each.series for each in expressions.values()}
+    used = {name for each in expressions.values() for name in (each.series, each.clock) if name}
+    needed = None if needs_all else used
     read = ((run, {}) for run in ended) if needed == set() else series_of(ledger, ended, needed)
     columns = MetricColumns()
     values: dict[int, RunMetrics] = {}
@@ -183,6 +186,12 @@ def _evaluate(
             found[text] = None
             continue
         values = series.get(expression.series, np.empty(0))
+        if expression.clock is not None:
+            found[text] = expression.over_time(values, series.get(expression.clock, np.empty(0)))
+            if found[text] is None:
+                what = f"is undefined: {expression.clock} does not rise, or has another length,"
+                caveats.append(_caveat("undefined", text, what))
+            continue
         if horizon is not None:
             values = np.concatenate(
                 [values[:length], np.full(max(0, length - len(values)), np.nan)]
@@ -304,7 +313,9 @@ def expect_named(
         stored = stored_series(ledger, records)
         expression = parse_expression(name, stored)
         if expression is not None:
-            expect_known("series", [expression.series], list(stored), key)
+            expect_known(
+                "series", [*filter(None, (expression.series, expression.clock))], list(stored), key
+            )
         try:
             expect_known("metric", [name], known, key)
         except UserError as error:

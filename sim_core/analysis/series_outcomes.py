@@ -11,11 +11,16 @@ out, because it may still depend on how the run started. `_window` chooses that 
 
 In a study of interventions, the courses begin with the first intervention, and no window begins
 before it.
+
+A function may return a log with a row for each event, whose first column is the time. Each row holds
+until the next, so a mean over the rows would give a busy minute more weight than a quiet hour. That column
+is the *clock*. It gets no outcome, and means are weighted by it: `mean(present, over=time)`.
 """
 
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -36,6 +41,8 @@ STAYS_AWAY = 0.05
 """After a pulse or a dip, the level matters too if this share of the way back is left."""
 MOST_OF_IT = 0.75
 """Runs have a common second half if most of them cover this share of the longest."""
+OVER_TIME = (Statistic.VALUE, Statistic.MEAN, Statistic.PEAK, Statistic.LOW)
+LIKE_A_TIME = re.compile(r"(?i)(.*\.)?(t|now|clock|(.*[ _])?time(stamp)?|sim_?time)( *[(\[].*)?")
 
 
 class Proposal(NamedTuple):
@@ -68,9 +75,45 @@ class Proposer:
         """Whether the runs are from another program's table, whose steps may be years or seconds."""
         self._are_lists = self.horizons == {1}
         """Whether the series are lists that a function has returned, which need not be over time."""
+        self.clock = self._clock() if self._are_lists else None
+        """The series with the time of each row, if the rows are unevenly spaced in time."""
+
+    def _clock(self) -> str | None:
+        names = next((run.metrics for run in self._runs if run.courses), ())
+        first = next((name for name in names if name in self.courses), None)
+        if first is None or not LIKE_A_TIME.fullmatch(first):
+            return None
+        courses = self.courses[first]
+        is_clock = all(course.is_total for course in courses) and len(self.courses) > 1
+        return first if is_clock and not all(course.is_even for course in courses) else None
+
+    def _is_logged(self, metric: str) -> bool:
+        """Return whether a series has a value for each time of the clock."""
+        pairs = (run.courses for run in self._runs if {metric, self.clock} <= run.courses.keys())
+        ends = [own[metric].last_step == own[str(self.clock)].last_step for own in pairs]
+        return bool(ends) and all(ends)
 
     def proposal(self, metric: str) -> Proposal:
         """Return the outcomes that suit the pattern of a series."""
+        found = self._by_pattern(metric)
+        if not self._is_logged(metric):
+            return found
+        # A spread over rows and the number of a row say nothing about a course over time.
+        further = [each for each in found.further if each.statistic in OVER_TIME]
+        first, further = ([*map(self._weighted, own)] for own in (found.first, further))
+        return Proposal(first, further)
+
+    def _weighted(self, outcome: Outcome) -> Outcome:
+        if outcome.statistic != Statistic.MEAN:
+            return outcome
+        name = f"{outcome.name.removesuffix(')')}, over={self.clock})"
+        span = str(self.clock)
+        if outcome.name.endswith("])"):
+            span += f" ({outcome.detail.removeprefix('mean of ')})"
+        words = f"{outcome.metric}, averaged over {span}"
+        return outcome._replace(name=name, words=words, detail=f"mean over {span}")
+
+    def _by_pattern(self, metric: str) -> Proposal:
         courses = self.courses.get(metric, [])
         changing = [course for course in courses if course.pattern != Pattern.CONSTANT]
         last = Outcome(metric, metric)

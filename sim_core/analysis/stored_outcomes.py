@@ -11,11 +11,14 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.outcomes import Outcome
 
 OF_AGENTS = ".std"
 
 
-def with_stored_outcomes(ledger: Ledger, runs: Sequence[RunRecord]) -> list[RunRecord]:
+def with_stored_outcomes(
+    ledger: Ledger, runs: Sequence[RunRecord], kept: Sequence[Outcome] = ()
+) -> list[RunRecord]:
     """Return the runs of one or more experiments with the same outcomes. See `with_outcomes`."""
     if not any(run.courses for run in runs):
         runs = with_courses(ledger, runs)
@@ -31,7 +34,7 @@ def with_stored_outcomes(ledger: Ledger, runs: Sequence[RunRecord]) -> list[RunR
         columns = MetricColumns()
         return [columns.add({n: r.metrics[n] for n in names if n in r.metrics}) for r in found]
 
-    chosen = with_outcomes(runs, evaluate)
+    chosen = with_outcomes(runs, evaluate, kept=kept)
     if not problems:
         return chosen
     first, *others = chosen

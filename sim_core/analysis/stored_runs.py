@@ -2,8 +2,8 @@
 
 The ledger has only what the model has reported, and what each run took in time and memory.
 `run_records` derives the rest whenever it reads, so a user can ask about `max(ill)` without running
-anything again. It converts the metrics to common units, evaluates the named expressions, reads the
-courses of some runs, and adds `cost`. Thresholds on the cost come last, because they need it.
+anything again. It converts the metrics to common units, evaluates the named outcomes and
+expressions, reads the courses of some runs, and adds `cost`. Thresholds on the cost come last, because they need it.
 """
 
 from __future__ import annotations
@@ -25,8 +25,11 @@ from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
+from quorumlab.sim_core.config.outcomes import definitions_in
+from quorumlab.sim_core.metrics.arithmetic import parse_formula
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
-from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
+from quorumlab.sim_core.metrics.meanings import Definition, Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.seeds import SingleSeed
@@ -78,15 +81,18 @@ def run_records(
     with_series: bool = True,
     replicates: range | None = None,
     rows: Sequence[RunRow] | None = None,
+    outcomes: Mapping[str, Definition] | None = None,
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
     They have the expressions that its settings name, those among `metrics`, and `length` if a
     run stopped early. Their metrics are in one unit each; `units` are those of `shared_units`.
     Without `with_series`, they have no `courses`, which only verdicts need. With `rows`, only
-    these runs are returned.
+    these runs are returned. `outcomes` take the place of those that its settings name, so that
+    experiments can be compared in the same ones.
     """
     # Imported here, because it needs `quorumlab[all]`.
+    from quorumlab.sim_core.analysis.named_outcomes import with_named_outcomes
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
     experiment = ledger.experiment(name)
@@ -102,7 +108,16 @@ def run_records(
     declared = _declared(experiment, rows[0])
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
-    meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
+    defined = _named_outcomes(experiment) if outcomes is None else outcomes
+    meanings = Meanings(
+        declared,
+        named,
+        has_cost=bool(weights),
+        cost_parts=priced,
+        units=shown,
+        defined=defined,
+        is_described_by_user="metrics" in experiment.config,
+    )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
     records: list[RunRecord] = []
@@ -111,16 +126,38 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
-    on_cost = [n for n in named if weights and (t := parse_threshold(n)) and t.metric == COST]
+    # A cost may have outcomes as its parts, and later outcomes may use the cost.
+    n_early = _n_before_cost(defined) if weights else len(defined)
+    early = dict(list(defined.items())[:n_early])
+    late = dict(list(defined.items())[n_early:])
+    records = with_named_outcomes(ledger, records, early)
+    after_cost = {COST, *late} if weights else set()
+    on_cost = [n for n in named if (t := parse_threshold(n)) and t.metric in after_cost]
     records = with_expressions(
-        ledger, records, [n for n in (*named, *parts) if n not in (COST, *on_cost)]
+        ledger, records, [n for n in (*named, *parts) if n not in (COST, *late, *on_cost)]
     )
     if with_series:
         records = with_courses(ledger, records)
     if weights:
         _add_costs(records, weights)
+        records = with_named_outcomes(ledger, records, late)
         records = with_expressions(ledger, records, on_cost)
     return _with_infinities(records)
+
+
+def _named_outcomes(experiment: Experiment) -> dict[str, Definition]:
+    outcomes = experiment.config.get(OUTCOMES)
+    if not outcomes or OUTCOMES in stored_model(experiment.config["model"]).settings.model_fields:
+        return {}
+    return definitions_in(outcomes)
+
+
+def _n_before_cost(outcomes: Mapping[str, Definition]) -> int:
+    """Return how many outcomes come before the first that has the name of the cost, or uses it."""
+    for place, (name, definition) in enumerate(outcomes.items()):
+        if COST in (name, *parse_formula(definition.formula).operands):
+            return place
+    return len(outcomes)
 
 
 class _RecordMaker:

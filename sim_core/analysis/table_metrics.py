@@ -118,7 +118,7 @@ class TableMetrics:
         name = grouped[1] if grouped else text
         summary = SUMMARY.fullmatch(name)
         function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
-        if function is None or function.window or function.is_step:
+        if function is None or function.window or function.is_step or function.clock:
             return None
         over_steps, inner = None, SUMMARY.fullmatch(function.series)
         if not summary and inner and self._place_of(function.series) is None:

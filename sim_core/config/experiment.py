@@ -19,11 +19,14 @@ from quorumlab.sim_core.config.design import (
     UntilConfig,
 )
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
+from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
+from quorumlab.sim_core.config.outcomes import Outcomes, definitions_in
 from quorumlab.sim_core.config.seeds import Seeds
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.config.validation import OwnExpectation as OwnExpectation
 from quorumlab.sim_core.config.validation import ValidationConfig as ValidationConfig
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword
+from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Name, Positive
 from quorumlab.sim_core.text.messages import describe_validation
 
@@ -337,6 +340,15 @@ class ExperimentConfig(ModelSettings):
     alerts: AlertsConfig = AlertsConfig()
     profiling: ProfilingConfig = ProfilingConfig()
     logging: LoggingConfig = LoggingConfig()
+    outcomes: Outcomes = Field({}, exclude_if=operator.not_)
+    """The numbers that the study is about, by name, such as `{peak: "max(ill)", rate: dead / size}`. Each
+    is an expression, a numeric parameter, or arithmetic between these, and may end in `:higher` or
+    `:lower`. By default, quorumlab chooses the outcomes."""
+
+    @property
+    def named_outcomes(self) -> dict[str, Definition]:
+        """The formula and direction of each of `outcomes`. A plug-in may have a setting of that name."""
+        return {} if OUTCOMES in self.settings.model_fields else definitions_in(self.outcomes)
 
     @property
     def has_bands(self) -> bool:
@@ -382,7 +394,7 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
     Raises:
         ConfigurationError: the model uses a key that every experiment has.
     """
-    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
+    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"} - {OUTCOMES}
     taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
     if taken:
         raise ConfigurationError(

@@ -8,8 +8,11 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, field_validator
 
-from quorumlab.sim_core.metrics.expressions import NUMBER
+from quorumlab.sim_core.config.experiment import ExperimentConfig
+from quorumlab.sim_core.metrics.arithmetic import parse_formula
+from quorumlab.sim_core.metrics.expressions import NUMBER, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Direction, Metric, directed
+from quorumlab.sim_core.metrics.names import COST
 from quorumlab.sim_core.schema import Frozen
 
 CONSTRAINT = re.compile(rf"\s*(\S.*?)\s*(<=|>=)\s*({NUMBER})\s*")
@@ -72,3 +75,22 @@ def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
         "optimise.constraints": [found[1] for found in constraints if found],
     }
     return {key: list(directed(filter(None, names))) for key, names in named.items()}
+
+
+def steering_outcomes(config: ExperimentConfig) -> dict[str, str]:
+    """Return the formulas, by key, of the outcomes that a search or a stopping rule depends on."""
+    named = named_metrics(config.model_dump(mode="json"))
+    steering = (names for key, names in named.items() if not key.startswith("comparison."))
+    used = {_without_threshold(name) for names in steering for name in names}
+    formulas = {}
+    for name, definition in reversed(config.named_outcomes.items()):  # each uses only earlier ones
+        is_priced = COST in used and name in named["comparison.cost"]
+        if name in used or is_priced:
+            formulas[f"outcomes.{name}"] = definition.formula
+            used.update(parse_formula(definition.formula).operands)
+    return formulas
+
+
+def _without_threshold(name: str) -> str:
+    threshold = parse_threshold(name)
+    return name if threshold is None else threshold.metric

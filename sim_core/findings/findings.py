@@ -31,6 +31,7 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.findings.prose import Sentence
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.text.doubts import Doubt
@@ -100,6 +101,9 @@ class Findings:
     """The first chart as a table, for outputs without pictures. It replaces the first of the `overview`."""
     views: Callable[[], Views] | None = None
     """Makes the charts whose metric and axes the reader chooses."""
+    outcomes: ExperimentResults | None = None
+    """The runs and the means of the points with the outcomes that the answer is about, named or chosen.
+    Every output that shows numbers of points reads them here. None if the metrics stand for themselves."""
 
     @property
     def headline(self) -> Sequence[Statement]:

@@ -55,6 +55,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.metrics import steering_outcomes
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.runs.plan import Point, result_relevant
@@ -111,11 +112,15 @@ class Method(ABC):
         names must stay as they are.
         """
         config = self.config
-        return flatten(result_relevant(config.model_part())) | {
-            STEPS: config.simulation.steps,
-            "experiment.replicates": config.experiment.replicates,
-            "comparison.cost": dict(config.comparison.cost),
-        }
+        return (
+            flatten(result_relevant(config.model_part()))
+            | steering_outcomes(config)
+            | {
+                STEPS: config.simulation.steps,
+                "experiment.replicates": config.experiment.replicates,
+                "comparison.cost": dict(config.comparison.cost),
+            }
+        )
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Check the settings, and return the runs to begin with, given the user's points."""

@@ -58,6 +58,7 @@ CALL = re.compile(rf"({ANY_FUNCTION})\((.+)\)", re.DOTALL)
 AT_STEP = re.compile(r"(.+)\[ *(-?\d{1,8}) *\]", re.DOTALL)
 CONDITION = re.compile(rf"(.+?)({'|'.join(OPERATORS)}) *({NUMBER}) *", re.DOTALL)
 WINDOW = re.compile(r"(.+)\[ *(-?\d{1,8})? *: *(-?\d{1,8})? *\] *", re.DOTALL)
+OVER = re.compile(r"(.+), *over *= *(.+?) *", re.DOTALL)
 IN_GROUP = re.compile(r"(.+?)\[([^][=]+)=(.*)\]", re.DOTALL)
 """A metric of those rows of a table that have a value in a column: `money.mean[side=east]`."""
 FORMS = (
@@ -76,6 +77,8 @@ class Expression:
     """First step, and the step after the last. Negative numbers count from the horizon."""
     condition: tuple[str, float] | None = None
     """Operator and number."""
+    clock: str | None = None
+    """For `mean(present, over=time)`, the series with the time from which each value holds."""
 
     @property
     def is_step(self) -> bool:
@@ -120,6 +123,23 @@ class Expression:
             counts = np.concatenate([counts[is_inside], n_times])
             at = np.concatenate([at[is_inside], later])
         return self._reduce(series, at, counts)
+
+    def over_time(self, values: Floats, times: Floats) -> float | None:
+        """Return the mean of a series in which each value holds until the next time, or else None.
+
+        >>> mean = parse_expression("mean(present, over=time)")
+        >>> mean.over_time(np.array([0.0, 4.0, 9.0]), np.array([0.0, 3.0, 4.0]))
+        1.0
+        """
+        if len(values) != len(times):
+            return None
+        rows = slice(*(self.window or (None,)))
+        is_defined = ~np.isnan(values[rows]) & ~np.isnan(times[rows])
+        durations = np.diff(times[rows][is_defined])
+        if not durations.sum() > 0 or (durations < 0).any():
+            return None
+        held = values[rows][is_defined][:-1]
+        return self._reduce(held, np.arange(len(held)), durations)
 
     def carries_forward(self, length: int, horizon: int | None = None) -> bool:
         """Return whether the window uses the final state of a run for steps after it stopped."""
@@ -259,7 +279,7 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
     A name in `known` is taken whole, even if it looks like a window or a condition.
 
     >>> parse_expression("first(ill[10:] > 100)")
-    Expression(function='first', series='ill', window=(10, None), condition=('>', 100.0))
+    Expression(function='first', series='ill', window=(10, None), condition=('>', 100.0), clock=None)
     >>> parse_expression("max(age>65)", ["age>65"]).series, parse_expression("P(wait>5)")
     ('age>65', None)
     """
@@ -270,14 +290,16 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
         step = int(found[2])
         return Expression(AT, found[1].strip(), (step, step + 1 or None))
     function, name = call.groups()
-    window = condition = None
+    window = condition = clock = None
 
     def is_name(part: str) -> bool:
         return part in known or part.strip() in known
 
+    if function == "mean" and not is_name(name) and (found := OVER.fullmatch(name)):
+        name, clock = found.groups()
     if not is_name(name) and (found := CONDITION.fullmatch(name)):
         name, condition = found[1], (found[2], float(found[3]))
     if not is_name(name) and (found := WINDOW.fullmatch(name)):
         start, stop = (None if part is None else int(part) for part in found.group(2, 3))
         name, window = found[1], (start, stop)
-    return Expression(function, name if name in known else name.strip(), window, condition)
+    return Expression(function, name if name in known else name.strip(), window, condition, clock)

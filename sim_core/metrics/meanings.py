@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
+from quorumlab.sim_core.metrics.arithmetic import FormulaError, parse_formula
 from quorumlab.sim_core.metrics.expressions import (
     IN_GROUP,
     LENGTH,
@@ -52,6 +53,19 @@ class Metric(NamedTuple):
     unit: str = ""
 
 
+class Definition(NamedTuple):
+    """An outcome that the user has named, see `config/outcomes.py`."""
+
+    formula: str
+    better: Direction | None = None
+
+    @classmethod
+    def of(cls, text: str) -> Definition:
+        """Return the definition in a string such as `max(ill):lower`."""
+        ((formula, better),) = directed([text.strip()]).items()
+        return cls(formula.strip(), better)
+
+
 RESOURCE_METRICS = dict.fromkeys(RESOURCES, Metric(Direction.LOWER)) | {
     "steps_per_minute": Metric(Direction.HIGHER)
 }
@@ -76,6 +90,11 @@ class Meanings:
     """The metrics that the runs have only because they were candidates for outcomes."""
     notes: tuple[str, ...] = ()
     """Sentences that a reader of the outcomes needs, such as why one could not be read."""
+    defined: Mapping[str, Definition] = field(default_factory=dict)
+    """The outcomes that the user has named. If there are any, an answer is about exactly these."""
+    is_described_by_user: bool = False
+    """Whether `declared` comes from the user's settings. A model that describes its own metrics has also
+    chosen what they are, so that they need no outcomes."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -87,7 +106,7 @@ class Meanings:
         outcome, meaning = self.outcome(name), self._of(name)
         if outcome is None or not outcome.detail:
             return meaning
-        title = outcome.metric.replace("_", " ")
+        title = self._of(outcome.metric).title or outcome.metric.replace("_", " ")
         if outcome.metric == LENGTH:
             title = "length of runs" if outcome.name == LENGTH else "early ends"
         axis = f"{outcome.detail} ({meaning.unit})" if meaning.unit else outcome.detail
@@ -96,6 +115,28 @@ class Meanings:
     def _of(self, name: str) -> Metric:
         if name == COST and self.has_cost:
             return Metric(Direction.LOWER)
+        if name not in self.defined:
+            return self._of_metric(name)
+        formula, better = self.defined[name]
+        meaning = self._of_formula(formula) if formula != name else self._of_metric(name)
+        if name in self.declared:  # what is said about the outcome itself comes first
+            own = {k: v for k, v in as_json(self.declared)[name].items() if k != "is_main"}
+            meaning = meaning._replace(**own)
+        return meaning._replace(better=better or meaning.better)
+
+    def _of_formula(self, text: str) -> Metric:
+        """Return what an outcome inherits. Arithmetic may turn the direction and change the unit."""
+        threshold = parse_threshold(text)
+        try:
+            operand = parse_formula(threshold.metric if threshold else text).only_operand
+        except FormulaError:  # the comparison is inside parentheses
+            return Metric()
+        if operand is None:
+            return Metric(is_share=threshold is not None)
+        name = text if threshold else operand
+        return self._of_metric(name)._replace(title="", axis="")
+
+    def _of_metric(self, name: str) -> Metric:
         if name in RESOURCE_METRICS:
             return RESOURCE_METRICS[name]
         for key in (name, name.removeprefix(PREFIX)):
@@ -133,7 +174,7 @@ class Meanings:
     def main(self, names: Iterable[str]) -> list[str]:
         """Return the metrics among `names` that tables and comparisons show by default."""
         present = dict.fromkeys(names)
-        chosen = self._declared_main(present) or self._reported(present)[:MAX_SHOWN]
+        chosen = self._chosen_by_user(present) or self._reported(present)[:MAX_SHOWN]
         return list(dict.fromkeys([*chosen, *(name for name in self._asked if name in present)]))
 
     def told(self, names: Iterable[str]) -> list[str]:
@@ -158,7 +199,7 @@ class Meanings:
 
     def is_asked_for(self, name: str) -> bool:
         """Return whether the user's settings or question name a metric."""
-        return name in self._asked
+        return name in self._asked or name in self.defined
 
     @property
     def _asked(self) -> tuple[str, ...]:
@@ -172,11 +213,12 @@ class Meanings:
         """
         present = dict.fromkeys(names)
         shown = self.main(present)
-        candidates = self._declared_main(present) or self._reported(present)
+        candidates = self._chosen_by_user(present) or self._reported(present)
         return [name for name in candidates if name not in shown]
 
-    def _declared_main(self, present: Mapping[str, None]) -> list[str]:
-        return [
+    def _chosen_by_user(self, present: Mapping[str, None]) -> list[str]:
+        """Return the named outcomes, or else the metrics that are declared as main ones."""
+        return [name for name in self.defined if name in present] or [
             name for name, metric in self.declared.items() if metric.is_main and name in present
         ]
 
@@ -214,7 +256,16 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
     has_cost = any(each.has_cost for each in distinct)
     chosen = next((each for each in distinct if each.outcomes), Meanings())
     of_outcomes = chosen.outcomes, chosen.added, chosen.notes
-    return Meanings(declared, tuple(named), has_cost, tuple(parts), units, *of_outcomes)
+    return Meanings(
+        declared,
+        tuple(named),
+        has_cost,
+        tuple(parts),
+        units,
+        *of_outcomes,
+        defined=next((each.defined for each in distinct if each.defined), {}),
+        is_described_by_user=any(each.is_described_by_user for each in distinct),
+    )
 
 
 def as_json(metrics: Mapping[str, Metric]) -> dict[str, dict[str, Any]]:

@@ -44,7 +44,7 @@ class Outcome(NamedTuple):
     repeats: str = ""
     """The earlier outcome that it equals in every run, or `SETTING`."""
     is_given: bool = False
-    """Whether the user has named or described the metric, so that there was no choice."""
+    """Whether the user has named the metric, or the model has described it, so that there was no choice."""
 
     @property
     def is_time(self) -> bool:
@@ -55,6 +55,14 @@ class Outcome(NamedTuple):
     def dictionary(self) -> str:
         """The name of the dictionary that its metric is an entry of, if any. See `dictionary_of`."""
         return dictionary_of(self.metric)
+
+    @property
+    def is_data(self) -> bool:
+        """Whether its metric is a numbered entry of a dictionary, such as the count of one road.
+
+        Results have names, and data have numbers.
+        """
+        return bool(self.dictionary) and self.metric.rpartition(".")[2].lstrip("-").isdecimal()
 
 
 def dictionary_of(metric: str) -> str:

@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import count
 
+from quorumlab.sim_core.analysis.named_outcomes import expect_outcomes
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import run_records
 from quorumlab.sim_core.analysis.series import expect_named, over_the_agents
@@ -52,6 +53,7 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
         with_series=False,
         rows=ledger.runs_of(session.name, begun_only=True),
     )
+    expect_outcomes(ledger, records, is_complete=False)
     known = metric_names(records)
     kept = _kept_meanings(session, records, asked_before)
     for name, plain in kept.items():
@@ -125,6 +127,8 @@ def next_round(session: Session, method: Method, so_far: History) -> Plan | None
 
 def _expect_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
     """Check the metrics in the settings now, since only results show which ones a user's model has."""
+    if session.config.named_outcomes:
+        expect_outcomes(session.ledger, so_far.records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
         if metrics:
             kept = _kept_meanings(session, so_far.records, asked_before)

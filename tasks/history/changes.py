@@ -20,6 +20,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -45,17 +46,22 @@ def changes_since(
     after: Sequence[RunRecord],
     question: Question,
     held: Sequence[Held] = (),
+    kept: Sequence[Outcome] = (),
 ) -> Changes:
     """Compare the runs of an experiment with those of an old one, in today's units and metrics.
 
-    The results of the old one that are `held` are taken from the experiments that they name.
+    The results of the old one that are `held` are taken from the experiments that they name. The `kept`
+    outcomes are compared whichever others are chosen.
     """
     names = list(dict.fromkeys([old, *(each.night for each in held)]))
     units, meanings = shared_units(ledger, [new, *names]), meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
-    earlier = {n: collect_results(ledger, n, metrics=asked, units=units).records for n in names}
+    earlier = {
+        n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined).records
+        for n in names
+    }
     if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
-        after, earlier = _with_same_outcomes(ledger, after, earlier)
+        after, earlier = _with_same_outcomes(ledger, after, earlier, kept)
     before, both = earlier[old], (find_experiment(ledger, old), find_experiment(ledger, new))
     older = _older(held, earlier)
     found = compare_versions(before, after, question, is_design=has_design(*both), older=older)
@@ -72,7 +78,10 @@ def changes_since(
 
 
 def _with_same_outcomes(
-    ledger: Ledger, after: Sequence[RunRecord], earlier: dict[str, list[RunRecord]]
+    ledger: Ledger,
+    after: Sequence[RunRecord],
+    earlier: dict[str, list[RunRecord]],
+    kept: Sequence[Outcome],
 ) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
     """Return the runs with their outcomes. The lists of the earlier ones are used up, to save memory."""
     every, named = list(after), meanings_of(after).named
@@ -82,7 +91,7 @@ def _with_same_outcomes(
         runs.reverse()
         while runs:
             every.append(replace(runs.pop(), meanings=then))
-    chosen = iter(with_stored_outcomes(ledger, every))
+    chosen = iter(with_stored_outcomes(ledger, every, kept))
     now = list(islice(chosen, len(after)))
     return now, {name: list(islice(chosen, size)) for name, size in sizes.items()}
 

@@ -15,6 +15,7 @@ from __future__ import annotations
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.metrics import steering_outcomes
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -51,5 +52,7 @@ def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
 def _judgement(config: ExperimentConfig) -> list[Any]:
     """Return the settings that change the states or numbers of stored runs, or the points chosen."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
-    found = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
+    found: list[Any] = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
+    if outcomes := steering_outcomes(config):
+        found.append(outcomes)
     return [*found, *planner_of(config).beyond_key()]

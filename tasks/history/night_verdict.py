@@ -10,11 +10,14 @@ from pydantic import BaseModel, Field
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.references import Held
 from quorumlab.sim_core.analysis.regression import NO_DIRECTION
+from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.messages import listed
 
 FILE = "regression.json"
 MAX_SENTENCES = 200
+MOST_REPLICATES = 1_000
+"""More replicates are no practical advice for a study that runs every night."""
 
 
 class Status(StrEnum):
@@ -55,6 +58,8 @@ class Night(BaseModel, frozen=True):
     speed_held: dict[str, str] = {}
     """The earlier night that stays the reference of a point's speed, unless this one is accepted."""
     decided_at: float = Field(default_factory=time.time)
+    outcomes: tuple[Outcome, ...] = ()
+    """The outcomes that quorumlab has chosen, which the next night compares too."""
 
     @property
     def outcome(self) -> str:
@@ -90,7 +95,7 @@ class Night(BaseModel, frozen=True):
             text = (
                 f"There are too few replicates to know whether {some(self.undecided)} {verb} worse"
             )
-            if self.replicates_needed is not None:
+            if self.replicates_needed is not None and self.replicates_needed <= MOST_REPLICATES:
                 text += f"; about {self.replicates_needed:,} would tell"
             sentences.append(text)
         if sentences or not (self.changes or self.others):

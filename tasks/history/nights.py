@@ -4,6 +4,10 @@ Each night is compared with the last one that passed or was accepted, and its ve
 its folder. That file also lists the results that keep an older reference, by the rule in
 `sim_core/analysis/references.py`. So the last good night knows every reference, and accepting a
 night makes it the reference of all its results. A verdict of an earlier release lists none.
+
+The verdict also lists the outcomes that were chosen, and later nights keep them. Suppose that the reference
+has an outbreak, and an edit makes it so much worse that it no longer falls back within the run. A new choice
+would be about the last value alone, and the peak would lose its reference.
 """
 
 from __future__ import annotations
@@ -14,21 +18,23 @@ from itertools import count
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.references import Held, held_after, replicates_to_know, undecided
 from quorumlab.sim_core.analysis.regression import is_worse
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
+from quorumlab.sim_core.analysis.stored_outcomes import with_stored_outcomes
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.history.changes import Changes, changes_since
-from quorumlab.tasks.history.night_verdict import FILE
+from quorumlab.tasks.history.night_verdict import FILE, MOST_REPLICATES
 from quorumlab.tasks.history.night_verdict import Night as Night
 from quorumlab.tasks.history.night_verdict import Status as Status
 from quorumlab.tasks.mlflow.client import mlflow_client
@@ -69,8 +75,23 @@ def judge_night(
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
     if good := _good_nights(workspace, ledger, study):
         night = night.model_copy(update=_verdict(ledger, good, config, after, night.notes))
+    if not night.outcomes:
+        night = night.model_copy(update={"outcomes": _chosen(ledger, config, after)})
     write_night(workspace, night)
     return night
+
+
+def _chosen(
+    ledger: Ledger, config: ExperimentConfig, runs: Sequence[RunRecord]
+) -> tuple[Outcome, ...]:
+    """Return the outcomes that quorumlab chooses for the runs of one night."""
+    if not Question.of(config).leaves_outcomes_open:
+        return ()
+    return _to_keep(meanings_of(with_stored_outcomes(ledger, runs)).outcomes)
+
+
+def _to_keep(outcomes: Sequence[Outcome]) -> tuple[Outcome, ...]:
+    return tuple(each for each in outcomes if not (each.is_minor or each.is_given))
 
 
 def _verdict(
@@ -83,9 +104,13 @@ def _verdict(
     """Return the fields of a night that follows the `good` ones."""
     last, name, question = good[-1], str(config.experiment.name), Question.of(config)
     held, of_deleted = _references(good)
-    changes = changes_since(ledger, last.name, name, after, question, held)
+    outcomes = last.outcomes if last.status == Status.PASSED else ()
+    if not outcomes:  # an accepted night starts afresh, and earlier releases stored none
+        outcomes = _chosen(ledger, config, collect_results(ledger, last.name).records)
+    changes = changes_since(ledger, last.name, name, after, question, held, outcomes)
     is_repeat = _runs(changes.before) == _runs(after)
     found: dict[str, Any] = {"reference": last.name}
+    found["outcomes"] = _to_keep(changes.regression.outcomes)
     if last.status == Status.PASSED:
         found["speed_held"] = last.speed_held
     if is_repeat and not held:
@@ -172,6 +197,9 @@ def _how_to_know(
     )
     if not nights:
         return []
+    if n_needed is not None and n_needed > MOST_REPLICATES:
+        advice = "To know about larger losses, raise comparison.smallest_effect in the study"
+        return [f"No practical number of replicates would tell. {advice}"]
     setting = f"experiment.replicates={n_needed or 'N'}"
     sizes = {n: readable_config(find_experiment(ledger, n)).experiment.replicates for n in nights}
     short = [night for night in nights if n_needed is None or sizes[night] < n_needed]

@@ -42,7 +42,15 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.mlflow.descriptions import first_error, own_parameters, with_error
-from quorumlab.tasks.mlflow.names import HASH, OWN, RESULT, STARTED, first_result, settings_of
+from quorumlab.tasks.mlflow.names import (
+    HASH,
+    OWN,
+    RESULT,
+    STARTED,
+    first_result,
+    outcome_keys,
+    settings_of,
+)
 from quorumlab.tasks.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -163,15 +171,16 @@ def contents_of(
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
     first = first_result(results.meanings.main(keys), results.records[0])
+    measured = found.outcomes or results
+    of_outcomes = _outcome_keys(measured)
     points = [
         Content(
             name=records[0].label,
             kind="point",
             records=records,
             params=params[index],
-            metrics=_with_result(
-                flat_intervals(results.points[index], keys), keys.get(first or "")
-            ),
+            metrics=_outcomes_of(measured.points[index], of_outcomes)
+            | _with_result(flat_intervals(results.points[index], keys), keys.get(first or "")),
             tags=settings[index].tags
             | _origin(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
@@ -191,6 +200,19 @@ def contents_of(
     means = [point.metrics[result] for point in points if result in point.metrics]
     metrics = ({result: statistics.mean(means)} if means else {}) | dict(found.metrics)
     return [*points, *nested, whole(params=_common(params.values()), tags=tags, metrics=metrics)]
+
+
+def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
+    """Return MLflow's key of each outcome that the answer is about, in the answer's order."""
+    meanings = results.meanings
+    told = meanings.told(metric_names(results.records)) if meanings.outcomes else []
+    main = [name for name in told if not getattr(meanings.outcome(name), "is_minor", False)]
+    return outcome_keys(main or told)
+
+
+def _outcomes_of(point: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
+    means = {key: point[name].mean for name, key in keys.items()}
+    return {key: mean for key, mean in means.items() if mean is not None}
 
 
 def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:

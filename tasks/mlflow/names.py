@@ -20,10 +20,12 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, parse_threshold
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
@@ -31,6 +33,7 @@ from quorumlab.sim_core.text.escaping import mlflow_keys
 
 OWN = "parameters."
 RESULT = "Result/"
+OUTCOME = "Outcome/"
 HASH = re.compile(r"[0-9a-f]{32,}")
 STARTED = "started"
 """A parameter with the time at which the experiment began. It tells apart the points of two sweeps."""
@@ -97,3 +100,28 @@ def first_result(metrics: Iterable[str], run: RunRecord) -> str | None:
     """Return the first of a model's main metrics that does not repeat a parameter of a run."""
     given = run.config.get("parameters", {})
     return min(metrics, key=lambda name: name in given, default=None)
+
+
+def outcome_keys(names: Iterable[str]) -> dict[str, str]:
+    """Return the key of each outcome. A function follows its metric, since a key may have no brackets.
+
+    >>> list(outcome_keys(["peak", "max(ill)", "argmax(ill)", "mean(stock[50:])"]).values())
+    ['Outcome/peak', 'Outcome/ill.max', 'Outcome/ill.step_of_max', 'Outcome/stock.mean']
+    """
+    readable = {name: _readable(name) for name in names}
+    uses = Counter(readable.values())
+    distinct = {name: own if uses[own] == 1 else name for name, own in readable.items()}
+    keys = mlflow_keys(distinct.values())
+    return {name: OUTCOME + keys[own] for name, own in distinct.items()}
+
+
+def _readable(name: str) -> str:
+    threshold = parse_threshold(name)
+    if threshold is not None and threshold.operator == MISSING:
+        return f"{_readable(threshold.metric)}.share_missing"
+    if threshold is not None and threshold.operator == "<":
+        return f"{_readable(threshold.metric)}.share_below_{threshold.number:.12g}"
+    expression = parse_expression(name)
+    if expression is None:
+        return name
+    return f"{expression.series}.{expression.function.replace('arg', 'step_of_')}"

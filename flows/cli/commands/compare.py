@@ -23,7 +23,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.metrics.expressions import parse_expression
-from quorumlab.sim_core.metrics.meanings import directed, merged
+from quorumlab.sim_core.metrics.meanings import Definition, directed, merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.text.messages import listed
@@ -83,7 +83,13 @@ def compare_experiments(
     units = shared_units(ledger, names) if len(names) > 1 else None
     metrics, of_tables = with_tables(ledger, names, metrics, group)
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
-    found = {name: collect_results(ledger, name, metrics=asked, units=units) for name in names}
+    outcomes: dict[str, Definition] = {}
+    for config in configs.values():  # where they disagree, the first experiment's definition holds
+        outcomes |= {k: v for k, v in config.named_outcomes.items() if k not in outcomes}
+    found = {
+        name: collect_results(ledger, name, metrics=asked, units=units, outcomes=outcomes)
+        for name in names
+    }
     named = merged(results.meanings for results in found.values()).named
     runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():

@@ -81,7 +81,7 @@ def columns_of(
     # Place 0 gives a metric that the user has named or described its full part of the error rate.
     places = {
         each.name: 0
-        if each.name in meanings.declared or meanings.is_asked_for(each.name)
+        if {each.name, each.metric} & meanings.declared.keys() or meanings.is_asked_for(each.name)
         else place
         for place, each in enumerate(meanings.outcomes)
         if not each.is_minor

@@ -17,8 +17,8 @@ For example, two points besides the baseline and three main outcomes give six te
 p-value must then be below 0.05 / 6. Twenty further metrics that are minor do not change that.
 
 A report can hold both verdicts and effects of factors. `_is_sweep` decides which of them are the
-answer. `rate=1,2,3` asks how the results depend on `rate`. Three named policies, or a baseline that
-the user has chosen, ask how the points compare.
+answer. `rate=1,2,3` and `plan=a,b,c` ask how the results depend on that factor. A study's named points, or
+a baseline that the user has chosen, ask how the points compare.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from quorumlab.sim_core.analysis.comparison.factors import (
     factors_of,
     points_of,
 )
-from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question, Report
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.judging import judged, smallest_effect_of
 from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
@@ -212,9 +212,6 @@ def _in_order_of_outcomes(columns: Sequence[Column], records: Sequence[RunRecord
 def _is_sweep(layout: Layout, question: Question) -> bool:
     """Return whether the user asks how results depend on values, and not how named points compare."""
     if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
-        return False
-    are_values_names = len(layout.factors) == 1 and not layout.factors[0].is_number
-    if are_values_names and (question.is_table or len(layout.labels) <= FEW_POINTS):
         return False
     return question.is_table or not (layout.has_own_names and question.with_verdicts)
 

@@ -53,6 +53,8 @@ class TradeOff:
     intervals: dict[str, tuple[float, float]] = field(default_factory=dict)
     """The confidence interval of each option's `cost_per_unit`."""
     alpha: float = 0.05
+    is_shown: bool = False
+    """Whether the runs show that one point is better in the cost, and another in the effect."""
 
     def price(self, option: Option) -> tuple[str, str]:
         """Return an option's cost per unit with the digits that its interval allows, and that interval."""
@@ -114,7 +116,7 @@ class TradeOff:
         bent = [option.label for option in left if not option.is_on_frontier]
         if self.is_priced and bent:
             yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
-        elif not self.is_priced and len(self.options) > 2 and len({o.cost for o in left}) > 1:
+        elif not self.is_priced and len(self.options) > 2 and self.is_shown:
             labels = [option.label for option in left]
             yield Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))
 
@@ -173,7 +175,9 @@ def tradeoff_of(
     metrics = cost.metric, effect.metric
     found = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
     found = replace(
-        found, cautions=cost.timing_cautions(*labels) or effect.timing_cautions(*labels)
+        found,
+        cautions=cost.timing_cautions(*labels) or effect.timing_cautions(*labels),
+        is_shown=_ends_differ(options, (cost, effect)),
     )
     if n_used < n_all:
         what = "draws" if draws else "runs of a point"
@@ -221,10 +225,21 @@ def _certainty(
     differing, undecided = 0, []
     for column in columns:
         found = column.evidence(winner, label).found
-        is_shown = found.p is not None and found.p < column.alpha / len(column.points)
         differing += bool(found.difference)
-        if found.difference and not is_shown and not column.are_facts(winner, label):
+        if found.difference and not _differ_clearly(column, winner, label):
             undecided.append(column.metric)
     if not undecided:
         return ""
     return f", but the runs leave {undecided[0]} open" if len(undecided) < differing else None
+
+
+def _ends_differ(options: Sequence[Option], columns: Sequence[Column]) -> bool:
+    """Return whether the cheapest and the most effective point clearly differ in both metrics."""
+    left = sorted((each for each in options if not each.dominated_by), key=lambda each: each.cost)
+    return len(left) > 1 and all(_differ_clearly(c, left[0].label, left[-1].label) for c in columns)
+
+
+def _differ_clearly(column: Column, label: str, other: str) -> bool:
+    found = column.evidence(label, other).found
+    is_shown = found.p is not None and found.p < column.alpha / len(column.points)
+    return bool(found.difference) and (is_shown or column.are_facts(label, other))

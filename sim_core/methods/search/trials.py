@@ -77,7 +77,9 @@ def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
         expect_metrics(config, "optimise.metric", [settings.metric])
         expect_metrics(config, "optimise.constraints", [c.metric for c in constraints])
         declared = metrics_of(load_model(config.model), config)
-        meanings = Meanings(declared, has_cost=bool(config.comparison.cost))
+        meanings = Meanings(
+            declared, has_cost=bool(config.comparison.cost), defined=config.named_outcomes
+        )
     ((metric, named),) = directed([settings.metric]).items()
     better = named or meanings.of(metric).better
     if better == Direction.NEITHER:

@@ -74,6 +74,7 @@ class SweepMethod(Method):
                 *on_uncertain_inputs(so_far, config),
             ],
             documents={COMPARISON: None},
+            outcomes=results if results.meanings.outcomes else None,
             next_steps=list(self._next_steps(so_far, report)),
         )
         if report is not None:

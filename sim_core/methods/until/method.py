@@ -111,7 +111,9 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
     expect_metrics(config, key, [best])
     declared = metrics_of(load_model(config.model), config)
     ((name, better),) = directed([best]).items()
-    meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)
+    meaning = Meanings(
+        declared, has_cost=bool(config.comparison.cost), defined=config.named_outcomes
+    ).of(name)
     if (better or meaning.better) == Direction.NEITHER:
         raise ConfigurationError(
             f'{key}: say which is better, "{name}:higher" or "{name}:lower"', subjects=(key,)

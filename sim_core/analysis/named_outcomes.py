@@ -1,0 +1,161 @@
+"""Compute the outcomes that a study names, for each run, from what the ledger has.
+
+With `outcomes: {attack: recovered / size, peak: max(ill)}`, each run gets the metrics `attack` and `peak`
+whenever it is read. So a new outcome simulates nothing, and every output, search and stopping rule can use
+its name like that of any other metric.
+
+An operand of a formula is the first of these that exists:
+
+1. a metric, an earlier outcome, or an expression such as `max(ill)` or `cash.median`;
+2. a numeric setting of the run, drawn or not: `parameters.size`, or just `size`.
+
+A run in which a formula is undefined has no value of that outcome, and a warning counts such runs by their
+reason. Reading never fails because of an outcome, so that the results stay accessible. `expect_outcomes`
+is what refuses a mistake, as soon as the first runs have shown which metrics the model has.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics, as_dict
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.series import expect_named, with_expressions
+from quorumlab.sim_core.config.outcomes import SECTION
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.arithmetic import Formula, Number, Undefined, parse_formula
+from quorumlab.sim_core.metrics.meanings import Definition
+from quorumlab.sim_core.runs.derived import ABSENT
+from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import shown, similar_names
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+
+TAKEN, UNDEFINED = "outcome-name-taken", "outcome-undefined"
+STEPS = "simulation.steps"
+
+
+def with_named_outcomes(
+    ledger: Ledger, records: Sequence[RunRecord], definitions: Mapping[str, Definition]
+) -> list[RunRecord]:
+    """Return the runs of one experiment, each with a further metric for each outcome."""
+    if not definitions:
+        return list(records)
+    known = set(metric_names(records))
+    formulas = {name: _formula(each, known) for name, each in definitions.items()}
+    taken = [name for name in formulas if name in known and formulas[name].only_operand != name]
+    formulas = {name: formula for name, formula in formulas.items() if name not in known}
+    operands = dict.fromkeys(chain.from_iterable(each.operands for each in formulas.values()))
+    runs = with_expressions(ledger, records, [name for name in operands if name not in formulas])
+    columns = MetricColumns()
+    reasons = Counter[tuple[str, str]]()
+    for place, (record, run) in enumerate(zip(records, runs, strict=True)):
+        if record.metrics:
+            outcomes = _evaluated(formulas, run, reasons)
+            # The operands were only needed here, and would otherwise become columns.
+            runs[place] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
+    n_runs = sum(bool(record.metrics) for record in records)
+    warnings = [_name_taken(name) for name in taken]
+    for (name, reason), count in reasons.items():
+        message = f"{name} is missing in {count:,} of {n_runs:,} runs: {reason}"
+        warnings.append(Doubt(UNDEFINED, message, (name,)))
+    if warnings:  # one run is enough to carry them
+        first = next(place for place, run in enumerate(runs) if run.metrics)
+        runs[first] = runs[first].with_warnings(warnings)
+    return runs
+
+
+def _formula(definition: Definition, known: set[str]) -> Formula:
+    """Return the formula of an outcome. The name of a metric is taken whole, whatever its signs."""
+    text = definition.formula
+    return Formula(text, (text,)) if text in known else parse_formula(text)
+
+
+def _evaluated(
+    formulas: Mapping[str, Formula], run: RunRecord, reasons: Counter[tuple[str, str]]
+) -> dict[str, float | None]:
+    """Return the outcomes of a run, and count why some have no value."""
+    outcomes: dict[str, float | None] = {}
+    value_of = partial(_operand, run, outcomes)
+    for name, formula in formulas.items():
+        try:
+            outcomes[name] = float(formula.evaluate(value_of))
+        except Undefined as reason:
+            outcomes[name] = None
+            reasons[name, str(reason)] += 1
+    return outcomes
+
+
+def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
+    for values in (outcomes, run.metrics):
+        if name in values:
+            return values[name]
+    value = _setting(run, name)
+    return value if isinstance(value, int | float) else None
+
+
+def _setting(run: RunRecord, name: str) -> object:
+    """Return the setting of a run that a name stands for, or `ABSENT`."""
+    if name == STEPS:  # no run key covers it
+        return run.horizon
+    settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
+    values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
+    return next((value for value in values if value is not ABSENT), ABSENT)
+
+
+def _name_taken(name: str) -> Doubt:
+    message = "The model has a metric {subjects}, so the outcome of that name is not computed"
+    return Doubt(TAKEN, message, (name,), "Give the outcome another name.")
+
+
+def expect_outcomes(
+    ledger: Ledger, records: Sequence[RunRecord], *, is_complete: bool = True
+) -> None:
+    """Check the named outcomes of runs that have been read with them.
+
+    Args:
+        ledger: The ledger of the runs.
+        records: The runs.
+        is_complete: Whether these are all runs. Otherwise a plain name that is like no other passes,
+            because only later runs may report that metric.
+
+    Raises:
+        UserError: An outcome has the name of a metric, or an operand is neither a metric, an expression
+            nor a numeric setting.
+    """
+    ended = [run for run in records if run.metrics]
+    if not ended:
+        return
+    for doubt in ended[0].caveats.of_analysis:
+        if doubt.code == TAKEN:
+            raise ConfigurationError(str(doubt), key=f"{SECTION}.{doubt.subjects[0]}")
+    known = set(metric_names(ended))
+    points = list({run.label: run for run in ended}.values())
+    for name, definition in ended[0].meanings.defined.items():
+        key = f"{SECTION}.{name}"
+        for operand in _formula(definition, known).operands:
+            if operand in known and operand != name:
+                continue
+            settings = [_setting(run, operand) for run in points]
+            if any(isinstance(each, int | float) for each in settings):
+                continue
+            if any(each is not ABSENT for each in settings):
+                raise ConfigurationError(f"the setting {operand} is no number", key=key)
+            is_doubtful = "(" in operand or similar_names(operand, known - {name}, likeness=0.8)
+            if not (is_complete or is_doubtful):
+                continue
+            if operand != name:
+                expect_named(ledger, with_expressions(ledger, ended, [operand]), [operand], key)
+            elif any(_is_undefined(doubt, name) for doubt in ended[0].caveats.of_analysis):
+                raise ConfigurationError(f"the model has no metric {shown(name)}", key=key)
+
+
+def _is_undefined(doubt: Doubt, name: str) -> bool:
+    return doubt.code == UNDEFINED and doubt.subjects == (name,)
