@@ -13,6 +13,7 @@ A metric's name stands for its last value. For many metrics that is the wrong nu
     it is logged with the time of each event        its mean over time
     it has a value for each agent                   their mean and standard deviation
     it is missing in some runs of a point           the share of these, and its value in the others
+    it is a string or an enum                       the share of each value (`categories.py`)
     runs end early                                  their length, and the share of such runs
     it repeats a setting, or alone never changes    its value, as a minor outcome
 
@@ -58,10 +59,12 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.categories import codes, share_outcomes
 from quorumlab.sim_core.analysis.events import Values, are_events
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.series_outcomes import Proposal, Proposer
+from quorumlab.sim_core.analysis.state_counts import summaries_of_codes
 from quorumlab.sim_core.metrics.expressions import (
     LENGTH,
     MISSING,
@@ -102,12 +105,15 @@ def with_outcomes(
         given = [Outcome(name, name, is_given=True) for name in meanings.defined if name in known]
         return _with_chosen(runs, [run.metrics for run in runs], outcomes=tuple(given))
     metrics = [*meanings.main(known), *meanings.beyond_limit(known)]
+    coded = codes(finished) | summaries_of_codes(finished)
+    metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
+    shares = {each.name: Proposal([each], []) for each in share_outcomes(finished)}
     if LENGTH not in known and any(_have_unequal_ends(finished, metric) for metric in metrics):
         metrics, named_by_us = [*metrics, LENGTH], [*named_by_us, LENGTH]
     chooser = _Chooser(finished, meanings, metrics, named_by_us)
-    if not finished or not any(map(chooser.is_open, metrics)):
+    if not finished or not (shares or coded or any(map(chooser.is_open, metrics))):
         return list(runs)
-    proposals = {metric: chooser.proposal(metric) for metric in metrics}
+    proposals = {metric: chooser.proposal(metric) for metric in metrics} | shares
     names = [each.name for own in proposals.values() for each in (*own.first, *own.further)]
     values = [run.metrics for run in runs]
     names += [each.name for each in kept]

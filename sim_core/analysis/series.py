@@ -10,11 +10,13 @@ from functools import lru_cache
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.categories import with_shares
 from quorumlab.sim_core.analysis.courses import Course, course_of
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.interventions import first_change
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, with_metrics
+from quorumlab.sim_core.analysis.state_counts import count_names, with_zero_counts
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
@@ -58,7 +60,9 @@ def series_of(
             ledger, list(horizons)
         )
         if table is None:
-            found = dict(read_series(ledger, horizons, names))
+            counts = count_names(part)
+            needed = names if names is None or counts.isdisjoint(names) else {*names, *counts}
+            found = dict(read_series(ledger, horizons, needed))
         else:
             wanted = [c for c in table.columns.drop(["run", "step"]) if names is None or c in names]
             found = {
@@ -66,7 +70,9 @@ def series_of(
                 for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
             }
         for record in part:
-            yield record, converted_series(found.get(record.number, {}), record.scales)
+            series = with_zero_counts(found.get(record.number, {}), record.details)
+            own = {name: each for name, each in series.items() if names is None or name in names}
+            yield record, converted_series(own, record.scales)
 
 
 def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:
@@ -78,6 +84,7 @@ def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str
     )
     if table is None:
         names = series_names(ledger, [record.number for record in records])
+        names += sorted(count_names(records).difference(names))
     else:
         names = list(table.columns.drop(["run", "step"]))
     return under_own_names({name: name for name in names}, taken=())
@@ -106,6 +113,10 @@ def with_expressions(
     wanted = list(directed(names))
     reported = metric_names(records) if wanted else []
     wanted = [name for name in wanted if name not in reported]
+    if any("=" in name for name in wanted):
+        records = with_shares(records, wanted)
+        reported = metric_names(records)
+        wanted = [name for name in wanted if name not in reported]
     if not wanted:
         return list(records)
     thresholds = {text: each for text in wanted if (each := parse_threshold(text))}

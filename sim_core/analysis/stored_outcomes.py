@@ -9,6 +9,7 @@ from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.analysis.outcomes import with_outcomes
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.series import with_courses, with_expressions
+from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.metrics.outcomes import Outcome
@@ -20,6 +21,7 @@ def with_stored_outcomes(
     ledger: Ledger, runs: Sequence[RunRecord], kept: Sequence[Outcome] = ()
 ) -> list[RunRecord]:
     """Return the runs of one or more experiments with the same outcomes. See `with_outcomes`."""
+    runs = with_all_states(runs)  # those of all the experiments
     if not any(run.courses for run in runs):
         runs = with_courses(ledger, runs)
     problems: list[str] = []

@@ -20,6 +20,7 @@ from quorumlab.sim_core.analysis.designs import shared_seed_doubt
 from quorumlab.sim_core.analysis.measurements import resources_behind
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.config.design import ComparisonConfig
@@ -126,6 +127,7 @@ def run_records(
         part = [rows.pop() for _ in range(min(ROWS_AT_ONCE, len(rows)))]
         counts = ledger.row_counts({row.id: row.timed_steps for row in part})
         records += [maker.record(row, counts[row.id]).with_warnings(doubts) for row in part]
+    records = with_all_states(records)
     # A cost may have outcomes as its parts, and later outcomes may use the cost.
     n_early = _n_before_cost(defined) if weights else len(defined)
     early = dict(list(defined.items())[:n_early])

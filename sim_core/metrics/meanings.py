@@ -19,7 +19,7 @@ from quorumlab.sim_core.metrics.expressions import (
     parse_threshold,
 )
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
-from quorumlab.sim_core.metrics.outcomes import Outcome
+from quorumlab.sim_core.metrics.outcomes import Outcome, Statistic
 
 MAX_SHOWN = 10
 """Maximum number of metrics in summary tables when a model declares no main metrics."""
@@ -110,7 +110,8 @@ class Meanings:
         if outcome.metric == LENGTH:
             title = "length of runs" if outcome.name == LENGTH else "early ends"
         axis = f"{outcome.detail} ({meaning.unit})" if meaning.unit else outcome.detail
-        return meaning._replace(title=title, axis=axis)
+        is_share = meaning.is_share or outcome.statistic == Statistic.SHARE
+        return meaning._replace(title=title, axis=axis, is_share=is_share)
 
     def _of(self, name: str) -> Metric:
         if name == COST and self.has_cost:
