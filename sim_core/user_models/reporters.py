@@ -5,7 +5,7 @@
 The path is stored relative to the project. So a run finds the file in its private copy, on any
 machine, and the run's key stays the same if the project moves. `frozen.py` adds the file and its
 imports to the model's code. `trials/reporters.py` tries the reporters, and
-`model_process/reading/reporters.py` calls them in a run.
+`model_process/calling/reporters.py` calls them in a run.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.user_models.binding import Kind
 from quorumlab.sim_core.user_models.intervention import relative_location
-from quorumlab.sim_core.user_models.model_process.reading.reporters import KEY
+from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 
 WITHOUT_REPORTERS = {

@@ -13,7 +13,7 @@ as a generator or an open file: every run would start with the same draws.
 3. `_run` gets the results. For a model with `step()`, the loop is `run_steps` in
    `checkpoints/snapshots.py`, also if the run takes no checkpoints. For a call,
    `reading/returned.py` looks into the returned value. A result file or printed text may add to
-   either, and so may the user's reporters (`reading/reporters.py`).
+   either, and so may the user's reporters (`calling/reporters.py`).
 
 For example, `--model town.py:Town` with `seed` and `n` in the constructor comes down to:
 
@@ -54,6 +54,7 @@ from .calling.loading import (
     own_modules,
     parts_of,
 )
+from .calling.reporters import BadReporter, Reporters
 from .calling.seeds import Seeds, with_seeds
 from .calling.source import names_used_as_seeds, syntax_trees, words_in
 from .calling.stepping import Stepper
@@ -71,7 +72,6 @@ from .reading.collections_log import watch_collectors
 from .reading.example_reporter import reporter_advice
 from .reading.kept_tables import keep
 from .reading.report import Report
-from .reading.reporters import BadReporter, Reporters
 from .reading.returned import metrics_of, unpacked
 from .reading.text import ResultFile, read_printed
 from .trials.own_way import run_own_way

@@ -28,11 +28,14 @@ from types import ModuleType
 from typing import NamedTuple
 
 from quorumlab.sim_core.user_models.model_process import protocol
-from quorumlab.sim_core.user_models.model_process.calling import intervention
+from quorumlab.sim_core.user_models.model_process.calling import (
+    intervention,
+    named_modules,
+    reporters,
+)
 from quorumlab.sim_core.user_models.model_process.reading import (
     cell_rules,
     report,
-    reporters,
     tables,
     text,
     units,
@@ -62,9 +65,10 @@ MODULES = (
     report,
     protocol,
     intervention,
+    named_modules,
     reporters,
 )
-"""The last four lend only a few names. No name is defined in two of the others."""
+"""The last five lend only a few names. No name is defined in two of the others."""
 
 
 class Definition(NamedTuple):

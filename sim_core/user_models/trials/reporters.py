@@ -31,9 +31,9 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
+from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
 from quorumlab.sim_core.user_models.model_process.protocol import Values
-from quorumlab.sim_core.user_models.model_process.reading.reporters import KEY
 from quorumlab.sim_core.user_models.request import binding_of, prepared_request
 from quorumlab.sim_core.user_models.settings import ExternalSettings, name_of
 from quorumlab.sim_core.user_models.trials.first_steps import QUIET_SECONDS

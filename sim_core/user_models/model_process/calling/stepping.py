@@ -19,7 +19,7 @@ The metrics come from the first of these sources that the model has:
 5. its public attributes that are numbers (`reading/attributes.py`).
 
 The attributes that the user names in `collect.attributes` are added to any of the first four, and
-take the place of the fifth. So do the functions of `collect.reporters` (`reading/reporters.py`).
+take the place of the fifth. So do the functions of `collect.reporters` (`calling/reporters.py`).
 For example, a Mesa model with the model reporter `Gini` and the agent reporter `wealth`
 has the metrics `Gini`, `wealth.mean`, `wealth.min` and `wealth.max`.
 
@@ -56,7 +56,7 @@ from ..reading.kept_tables import Table
 from ..reading.mesa_names import expect_records
 from ..reading.recorders import expect_all_read, recorded, recorded_tables, recorder_of, skips_steps
 from ..reading.report import Report, summarise
-from ..reading.reporters import Reporters
+from .reporters import Reporters
 from .stopping import is_boolean, wants_to_go_on, warn_of_ignored_end
 
 ONLY_AGENTS = doubt(

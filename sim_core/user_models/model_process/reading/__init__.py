@@ -19,8 +19,8 @@ The order of events
 1. The values are found. After a call, `returned` looks into the returned value and the model. After
    a step, `calling/stepping.py` chooses among `metrics()`, `collectors`, `recorders` and
    `attributes`. `text` reads printed text and result files, with `tables` for tables in text,
-   `cell_rules` for decimal signs and totals, and `units`. `reporters` calls the user's own functions,
-   and `example_reporter` writes one for the error of a model without numbers.
+   `cell_rules` for decimal signs and totals, and `units`. `calling/reporters.py` calls the user's
+   own functions, and `example_reporter` writes one for the error of a model without numbers.
 2. `report` flattens the values into metrics and series, and gathers the run's warnings. Strings and
    enums go to `categories`.
 3. At the end of the run, the tables are put together. `agent_tables` builds those of collectors and

@@ -22,14 +22,15 @@ import hashlib
 from collections.abc import Callable
 from typing import Any
 
-from ..calling.intervention import Intervention, module_in
+from ..calling.intervention import Intervention
 from ..calling.loading import forget
+from ..calling.named_modules import module_in
+from ..calling.reporters import Reporters, reporters_in
 from ..calling.stepping import Stepper
 from ..generators import generator_states, state_of
 from ..protocol import Values
 from ..reading.collectors import random_state
 from ..reading.report import Report
-from ..reading.reporters import Reporters, reporters_in
 
 
 def take_steps(

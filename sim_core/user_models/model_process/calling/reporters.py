@@ -31,10 +31,10 @@ import inspect
 from collections.abc import Callable, Collection
 from typing import Any
 
-from ..calling.intervention import module_in
 from ..protocol import Unusable, Values, format_error
-from .kept_tables import keep, tables_in
-from .report import Report, listed
+from ..reading.kept_tables import keep, tables_in
+from ..reading.report import Report, listed
+from .named_modules import module_in
 
 KEY = "collect.reporters"
 Functions = dict[str, Callable[[Any], Any]]
