@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
@@ -158,3 +160,22 @@ def test_error_names_the_method_that_takes_the_parameters(project):
         first_run("silent.py:Bank", "parameters.tellers=3")
     model = re.search(r"--model (\S+)", str(refused.value))[1]
     assert project.run(model, "parameters.tellers=3").metrics == {"served": 30}
+
+
+def test_form_cannot_choose_the_reporters(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({name: FILES[name] for name in ("town.py", "measures.py", "draws.py")})
+    write({"conf/model/town.yaml": "program: town.py:Town\ncollect: {reporters: measures.py}"})
+    refuse_untrusted(*compose_experiment(["model=town"]))
+    with pytest.raises(ConfigurationError, match="collect: a form cannot change this"):
+        refuse_untrusted(*compose_experiment(["model=town", "collect.reporters=draws.py"]))
+
+
+@pytest.mark.usefixtures("project")
+def test_run_without_reporters_has_the_identity_of_earlier_releases():
+    spec = first_run("town.py:Counted")
+    assert spec.model.identity(spec.config)["collect"] == {
+        "attributes": [],
+        "names": [],
+        "file": None,
+    }
