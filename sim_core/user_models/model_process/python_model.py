@@ -103,6 +103,7 @@ class PythonModel:
         self.seeds = Seeds()
         self.before_import: Callable[[str], None] = lambda _: None
         self._adapters: dict[tuple[str, str], Function] = {}
+        self._modules_of_reporters: set[str] = set()
 
     def _load(self) -> Any:
         watch_indexes()
@@ -304,7 +305,12 @@ class PythonModel:
         yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
 
     def _reporters(self, request: Request) -> Reporters:
-        return Reporters.load(request["collect"].get("reporters"), str(self.folder))
+        """Import the reporters. With `isolation=none`, they must not remember the previous run."""
+        for name in self._modules_of_reporters.difference(request["known"]["own"]):
+            forget(name)
+        reporters = Reporters.load(request["collect"].get("reporters"), str(self.folder))
+        self._modules_of_reporters = {each.__module__ for each in reporters.functions.values()}
+        return reporters
 
     def _intervention(self, request: Request) -> Intervention | None:
         asked = request.get("intervention")

@@ -35,6 +35,11 @@ def test_stepped_model_that_reports_nothing(project):
     assert (run.details["reproducible"], warnings_of(run)) == (True, "")
 
 
+def test_runs_in_one_process_do_not_share_what_a_reporter_remembers(project):
+    runs = project.runs("town.py:Town", REPORTERS, STEPS, "isolation=none")
+    assert [run.series for run in runs] == [town_by_hand(seed, 8) for seed in SEEDS]
+
+
 def test_reporters_come_before_own_metrics_and_the_script_repeats_them(project):
     done = ran(
         "--model", "town.py:Counted", f"collect.reporters={project.folder}/measures.py", STEPS
