@@ -193,7 +193,7 @@ class _Dispatcher:
         if has_warm_ups(points):
             warm_ups = WarmUps(session, points[0][0].model)
             followers = self._followers
-            followers.begin_round(warm_ups, {key for key, step in resumed_steps.items() if step})
+            followers.begin_round(warm_ups)
         waiting = Schedule(
             points,
             _n_workers(executor.max_in_flight),

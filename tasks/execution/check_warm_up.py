@@ -58,7 +58,11 @@ class _Repeat:
 
 
 class _RepeatFailed(Exception):
-    """The model has failed, or has exceeded its time."""
+    """The model has failed."""
+
+
+class _RepeatOverdue(Exception):
+    """The model has exceeded its time. That may be due to the machine, so it shows no difference."""
 
 
 def check_warm_up(witness: RunSpec, warm_ups: WarmUps, context: BatchContext) -> Verdict:
@@ -76,7 +80,7 @@ def check_warm_up(witness: RunSpec, warm_ups: WarmUps, context: BatchContext) ->
     LOG.info("checks the warm-up with run %s", spec.run_key[:12])
     try:
         return _judged(spec.resolved(), branch.checkpoint, context)
-    except WorkerDied as error:
+    except (WorkerDied, _RepeatOverdue) as error:
         return _refusal(Finding.UNUSABLE, UNCHECKED, str(error))
     except _RepeatFailed as error:
         return _refusal(Finding.DIFFERS, DIFFERS, f"failed ({error})")
@@ -172,7 +176,7 @@ def _executed(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repea
 
 def _hear(heartbeat: Heartbeat, context: BatchContext) -> None:
     if heartbeat.is_overdue and not context.executor.dies_with_driver:
-        raise _RepeatFailed("it exceeded its time limit")  # closing its items kills the worker
+        raise _RepeatOverdue("a run exceeded its time limit")  # closing the items kills the worker
     if heartbeat.seconds >= NOTE_SECONDS and not context.has_announced_check:
         context.has_announced_check = True
         context.session.note(CHECKING)

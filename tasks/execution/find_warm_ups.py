@@ -52,6 +52,8 @@ class WarmUps:
         self._session, self._model = session, StoredWarmUps.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
         """By the hash of the warm-up's settings, seed and replicate."""
+        self.resumable: set[str] = set()
+        """The keys of the runs that had a checkpoint before this round, also of a shorter horizon."""
         # `fresh=true` says that results have changed although no file has. Files then prove nothing.
         experiments = session.ledger.experiments()
         self._trusts_other_versions = not any(each.config.get("fresh") for each in experiments)
@@ -67,6 +69,7 @@ class WarmUps:
         with session.ledger.reading() as connection:
             for run, run_key, identity, seed, replicate, step in connection.execute(attempts):
                 self._add(run, run_key, identity, (seed, replicate), step)
+                self.resumable.add(run_key)
 
     def note(self, run: int, spec: RunSpec, step: int) -> None:
         """Learn that an attempt has stored a checkpoint."""

@@ -149,7 +149,9 @@ class Schedule:
         self._held: dict[str, list[list[RunSpec]]] = {}
         """The waves of runs that wait for a leader, by its key."""
         if followers is not None:
-            for group in with_witness(prefix_groups(list(chain.from_iterable(points)))):
+            groups = prefix_groups(list(chain.from_iterable(points)))
+            followers.note_groups(groups)
+            for group in with_witness(groups):
                 self._start(waves(group))
         elif may_share_steps([runs[0] for runs in points]):
             self.add(chain.from_iterable(points))

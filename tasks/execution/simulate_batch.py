@@ -239,7 +239,7 @@ class _Work:
         if refusal is not None and refusal.finding is Finding.DIFFERS:
             config = StoredWarmUps.of(spec.model).without_checkpoints(spec.config)
             spec = replace(spec, config=config)
-        elif claim.checkpoints:
+        elif not (followers and followers.starts_over(spec)) and claim.checkpoints:
             with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
                 start, head, checkpoint = load_checkpoint(
                     spec.model, claim, session.checkpoints, self._log, session.listener.warn

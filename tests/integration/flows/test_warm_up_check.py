@@ -78,7 +78,8 @@ def test_lost_state_gives_no_wrong_number_wherever_the_policies_with_an_effect_s
 def test_policies_that_were_not_tried_share_nothing_if_no_tried_one_has_an_effect():
     write({"town.py": TOWN.replace("* DAYS", f"* {HIDDEN}")})
     done = sweep((60, 50, 5, 40))
-    assert any("it could not be checked" in warning for warning in done.warnings)
+    assert shared(done) == 0
+    assert "it could not be checked" in done.said
 
 
 def test_difference_is_stored_and_no_longer_run_goes_on_from_a_checkpoint():
@@ -117,6 +118,47 @@ def test_short_warm_up_does_not_vouch_for_a_longer_one():
     words = ("simulation.steps=12", "intervention.step=2,8", "intervention.cap=5,6")
     done = ran(*SWEEP[:3], *words, "check_seed=false")
     assert done.values("relief") == 2 * [by_hand(r, cap) for cap in (5, 6) for r in (0, 1)]
+
+
+LATE = f"* ({HIDDEN} if self.day > 10 else self.day)"
+"""The loss shows only from the third step after the intervention."""
+
+
+def test_short_runs_do_not_vouch_for_their_extension():
+    write({"town.py": TOWN.replace("* DAYS", LATE)})
+    assert shared(sweep((5, 6), steps=10, name="e")) == 2 * 8
+    assert any(DIFFERS in warning for warning in sweep((5, 6), name="e").warnings)
+
+
+def test_run_of_an_earlier_experiment_goes_on_only_after_the_check():
+    write({"town.py": TOWN.replace("* DAYS", LATE)})
+    sweep((6,), steps=10)
+    assert any(DIFFERS in warning for warning in sweep((5, 6, 7)).warnings)
+
+
+def test_sound_extension_repeats_one_run():
+    write({"town.py": TOWN.replace("* DAYS", "* self.day")})
+    sweep((5, 6), "checkpoint.every=2", steps=10, name="e")
+    longer = sweep((5, 6), "checkpoint.every=2", name="e")
+    assert sorted(run["resumed_from_step"] for run in longer.runs) == [0, 10, 10, 10]
+
+
+def test_run_that_ends_early_does_not_vouch_for_longer_ones():
+    ending = f"self.day += 1; self.running = self.day < 10 or self.tag != {seed_of(1, 0)}"
+    town = TOWN.replace("* DAYS", LATE).replace("self.day += 1", ending)
+    write({"town.py": town.replace("self.day = 0", "self.day, self.running = 0, True")})
+    done = ran(*SWEEP, "simulation.steps=12", "intervention.cap=5,6")
+    expected = [by_hand(r, cap, 12 if r else 10) for cap in (5, 6) for r in (0, 1)]
+    assert done.values("relief") == expected
+
+
+def test_policy_without_an_effect_does_not_vouch_for_itself_at_another_point():
+    town = TOWN.replace("* DAYS", f"* {HIDDEN}").replace("seed=0", "seed=0, base=0")
+    town = town.replace("self.day = 0", "self.day, self.base = 0, base")
+    write({"town.py": town.replace("rent = 10", "rent = self.base")})
+    done = ran(*SWEEP, "simulation.steps=12", "parameters.base=0,10", "intervention.cap=4,50,5")
+    expected = [by_hand(r, cap) for cap in (4, 50, 5) for r in (0, 1)]
+    assert done.values("relief") == [0] * 6 + expected
 
 
 def as_if_of_0_6():
