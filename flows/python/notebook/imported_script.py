@@ -12,7 +12,8 @@ In this one, the model reads `PRICES` and `LIMIT`:
         LIMIT = 10                  # a change: the script is never imported
 
 The top level must also be fit to be executed again. It is not if it gives other values each time
-(`repeatable.py`), or if it writes files or asks for input. Such a script is carried if possible.
+(`repeatable.py`), or if it writes files or asks for input. Such a script is carried if possible. But if
+the copy would hold what a call of the model has left behind, `ways.py` prefers the import where it can.
 
 The runs import a file with `top_level`, and not the script itself. Otherwise any edit under the guard,
 such as more replicates or another plot, would be another version of the model, and no run would be reused.
@@ -21,11 +22,12 @@ such as more replicates or another plot, would be another version of the model, 
 from __future__ import annotations
 
 import ast
+import re
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import EnumType
-from functools import cached_property
+from functools import cached_property, partial
 from types import FunctionType, ModuleType
 
 import numpy as np
@@ -50,7 +52,8 @@ from quorumlab.flows.python.notebook.lookups import (
     word_of,
     words_in,
 )
-from quorumlab.flows.python.notebook.module_parts import ModuleParts, parts_in
+from quorumlab.flows.python.notebook.lost_changes import changes_state
+from quorumlab.flows.python.notebook.module_parts import ModuleParts, all_parts, parts_in
 from quorumlab.flows.python.notebook.repeatable import (
     OF_A_PROCESS,
     has_chance,
@@ -61,6 +64,7 @@ from quorumlab.flows.python.notebook.repeatable import (
 )
 from quorumlab.flows.python.notebook.script import Script, statements_in
 from quorumlab.flows.python.notebook.set_up import IMMUTABLE, ONLY_MESSAGES, SetUp
+from quorumlab.sim_core.user_models.model_process.calling.facts import RUN_METHODS, SETUP_METHODS
 
 ARGUMENTS = frozenset({"argv", "parse_args", "parse_known_args", "docopt"})
 """With these, the top of a script reads its command line, which a run does not have."""
@@ -86,6 +90,9 @@ SELECTING = frozenset(
 """These change nothing, but return the items. That is harmless if the items cannot change."""
 BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
 """With these, code reads or sets variables and modules that its text does not name."""
+OF_RUNS = frozenset({"__init__", "step", "metrics", *RUN_METHODS, *SETUP_METHODS})
+"""The methods that every run calls. What the guard does through them is a pilot call, and no change."""
+IMPORTS = (ast.Import, ast.ImportFrom)
 FILE_NAME = frozenset({"stem", "with_suffix", "splitext", "basename"})
 CLOCK_SECONDS = 5.0
 """The start of a process is known only roughly, and a file server's clock may be ahead."""
@@ -157,7 +164,7 @@ class ImportedScript:
                     assigned.update(part.names)
                 elif isinstance(getattr(part, "ctx", None), ast.Store | ast.Del):
                     assigned.update(_reads(node) & {root_of(part)})
-        imports = (n for n in self._guarded if isinstance(n, ast.Import | ast.ImportFrom))
+        imports = (n for n in self._guarded if isinstance(n, IMPORTS))
         again = {name for node in imports for name in names_bound_by(node)} & self._at_top.keys()
         found = sorted((assigned - again) & self._read_by_model)
         parts = list(_walk(self._only_in_script))
@@ -180,21 +187,30 @@ class ImportedScript:
             names = (n for n in ast.walk(node) if isinstance(n, ast.Name) and n not in harmless)
             used |= {name.id for name in names} & _reads(node)
         values = {name: self.cells.variables.get(name) for name in used}
-        return sorted(
+        unsure = {
             name
             for name, value in values.items()
             if (name in self._read_by_model and self._can_change(value))
             or (self._own_modules and is_of_own_module(value))
             or (self._can_change(value) and self._parts.place_of(value))
-        )
+        }
+        read = {name for node in self._only_in_script for name in _reads(node)}
+        return sorted(unsure | {name for name in read if None in self._code_in(name)})
 
     @property
     def is_repeatable(self) -> bool:
         """Whether the runs can execute the top level again, and get the values that this process has."""
+        return self.can_be_executed_again and (self.needs_import or not self.reads_surroundings)
+
+    @property
+    def can_be_executed_again(self) -> bool:
+        """Whether the top level gives the same values again, as long as its surroundings stay the same."""
         executed = self._executed(self.top_level)
         roots = (self.cells.variables.get(root_of(node.func) or "") for node in _calls(executed))
         words = words_in(executed) | {module_of(root).partition(".")[0] for root in roots}
         if words & ONLY_ONCE or (words & ARGUMENTS and len(sys.argv) > 1):
+            return False
+        if any(isinstance(node, ast.Constant) and node.value == "__main__" for node in executed):
             return False
         guarded = {name for node in self._guarded for name in names_bound_by(node)}
         read = {name for node in self.top_level for name in _reads(node)}
@@ -202,10 +218,14 @@ class ImportedScript:
             return False
         if has_chance(self._run_by_import, self.cells.variables) or self._shares_generator:
             return False
-        if self.needs_import:  # a copy would certainly lack something
-            return True
         named = words_in(self._run_by_import)
-        return not reads_surroundings(self._run_by_import) and not varies_in(self._sources, named)
+        # With `needs_import`, a copy would certainly lack something.
+        return self.needs_import or not varies_in(self._sources, named)
+
+    @property
+    def reads_surroundings(self) -> bool:
+        """Whether the top level takes the model's values from the environment, the date or a server."""
+        return reads_surroundings(self._run_by_import)
 
     @property
     def writes_files(self) -> bool:
@@ -264,7 +284,9 @@ class ImportedScript:
             used: list[ast.expr] = []
             match part:
                 case ast.Call(function):
-                    yield function
+                    callee = value_at(function, self.cells.variables)
+                    if not (is_of_own_module(callee) and changes_state(callee, set())):
+                        yield function
                     used = self._only_read_by(part)
                 case ast.FormattedValue(value) | ast.Attribute(value, "shape" | "size"):
                     used = [value]
@@ -345,8 +367,53 @@ class ImportedScript:
     def _only_in_script(self) -> list[ast.stmt]:
         """The guarded statements, and the definitions that they use other than through the model."""
         others = {name: nodes for name, nodes in self._definitions.items() if name != self.name}
-        names = self._reached({n for node in self._guarded for n in _reads(node)}, others)
-        return [*self._guarded, *(node for name in names for node in others.get(name, ()))]
+        found = list(self._guarded)
+        for node in found:  # the list is the queue
+            names = _reads(node)
+            names |= {each for name in names for each in self._code_in(name) if each is not None}
+            used = [each for name in sorted(names) for each in others.get(name, ())]
+            used += (each for each in self._extra_methods if each.name in words_in(ast.walk(node)))
+            found += (each for each in dict.fromkeys(used) if each not in found)
+        return found
+
+    @cached_property
+    def _extra_methods(self) -> list[ast.FunctionDef | ast.AsyncFunctionDef]:
+        """The methods of the model's class that a run does not call, such as `calibrate`."""
+        classes = [n for n in self._definitions.get(self.name, ()) if isinstance(n, ast.ClassDef)]
+        methods = [node for each in classes for node in each.body if isinstance(node, FUNCTIONS)]
+        # The call of quorumlab may name the method that runs the model.
+        strings = (n.value for n in _walk(self._guarded) if isinstance(n, ast.Constant))
+        words = {*OF_RUNS, *(word for each in strings for word in re.findall(r"\w+", str(each)))}
+        while called := [node for node in methods if node.name in words]:
+            methods = [node for node in methods if node not in called]
+            words |= words_in(_walk(called))
+        return methods
+
+    def _code_in(self, name: str) -> set[str | None]:
+        """Return the definitions that can be called through a variable which the top level assigns.
+
+        `SCENARIOS = {"high": high}` gives `high`. None stands for code that is no definition of the
+        script, and so may change anything: a lambda, a bound method, or a function of the user's modules.
+        """
+        assignments = (n for n in self._above if not isinstance(n, (*DEFINITIONS, *IMPORTS)))
+        if name == self.name or not any(name in names_bound_by(node) for node in assignments):
+            return set()
+        variables = self.cells.variables
+        defined = {id(variables.get(each)): each for each in self._definitions}
+        found = set[str | None]()
+        for part in all_parts(variables.get(name), is_leaf=callable):
+            code = type(part) if self.cells.has_defined(type(part)) else part
+            if id(code) in defined:
+                found.add(defined[id(code)])
+            elif callable(code) and not self._is_of_library(code):
+                found.add(None)
+        return found
+
+    def _is_of_library(self, code: object) -> bool:
+        """Return whether something callable is a library's class or function, without an object."""
+        if self.cells.functions_in(code) or is_of_own_module(code) or isinstance(code, partial):
+            return False
+        return isinstance(getattr(code, "__self__", None), ModuleType | None)
 
     @property
     def _line(self) -> int:

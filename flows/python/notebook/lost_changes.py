@@ -132,7 +132,7 @@ def _setters_in(statement: ast.AST, cells: Cells) -> Iterator[ast.expr]:
         called = [statement.value]
     for each in called:
         name = each.func if isinstance(each, ast.Call) else each
-        if _changes_state(_function_at(name, cells), set()):
+        if changes_state(_function_at(name, cells), set()):
             yield name
 
 
@@ -144,7 +144,7 @@ def _function_at(name: ast.expr, cells: Cells) -> object:
     return found
 
 
-def _changes_state(value: object, seen: set[FunctionType]) -> bool:
+def changes_state(value: object, seen: set[FunctionType]) -> bool:
     """Return whether a function of a user's module changes a global variable or its own object."""
     for function in set(functions_in(value)) - seen:
         code = function.__code__
@@ -170,7 +170,7 @@ def _sets_something(
     for call in calls:
         if ast.unparse(call.func).startswith(tuple(f"{name}._" for name in OWN_OBJECT)):
             return True  # a private method that is called for its effect
-        if isinstance(call.func, ast.Name) and _changes_state(known.get(call.func.id), seen):
+        if isinstance(call.func, ast.Name) and changes_state(known.get(call.func.id), seen):
             return True
     roots = {re.split(r"\W", ast.unparse(target))[0] for target in targets} - local
     values = (known[name] for name in roots & known.keys())

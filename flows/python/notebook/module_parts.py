@@ -26,7 +26,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections import deque
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum
 from functools import cached_property
 from types import FunctionType, MemberDescriptorType, ModuleType
@@ -214,6 +214,22 @@ def parts_in(value: Any) -> Iterator[tuple[str, object]]:
         yield from ((f"[{n}]", part) for n, part in enumerate(value) if type(part) not in ATOMS)
     attributes = _attributes_of(value).items()
     yield from ((f".{name}", part) for name, part in attributes if type(part) not in ATOMS)
+
+
+def all_parts(value: object, is_leaf: Callable[[object], bool] | None = None) -> Iterator[object]:
+    """Yield a value and all that it holds, directly or not, each once. A leaf is not opened.
+
+    >>> list(all_parts([[1], ([2],)], is_leaf=lambda each: isinstance(each, tuple)))
+    [[[1], ([2],)], [1], ([2],)]
+    """
+    pending = [value]
+    seen = {id(value)}
+    for each in pending:
+        yield each
+        if is_leaf is None or not is_leaf(each):
+            parts = {id(part): part for _, part in parts_in(each) if id(part) not in seen}
+            seen |= parts.keys()
+            pending += parts.values()  # the list is the queue
 
 
 def _step_to(key: object, index: int) -> str:

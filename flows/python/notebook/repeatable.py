@@ -32,7 +32,7 @@ from quorumlab.flows.python.notebook.lookups import (
     word_of,
     words_in,
 )
-from quorumlab.flows.python.notebook.module_parts import parts_in
+from quorumlab.flows.python.notebook.module_parts import all_parts
 
 STEADY_PACKAGES = frozenset(
     {"__main__", "abc", "argparse", "builtins", "collections", "configparser", "copy", "csv"}
@@ -97,15 +97,7 @@ def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
 
 def holds_generator(value: object) -> bool:
     """Return whether a value is or holds a random generator."""
-    pending = [value]
-    seen = {id(value)}
-    for each in pending:
-        if isinstance(each, GENERATORS):
-            return True
-        parts = {id(part): part for _, part in parts_in(each) if id(part) not in seen}
-        seen |= parts.keys()
-        pending += parts.values()  # the list is the queue
-    return False
+    return any(isinstance(each, GENERATORS) for each in all_parts(value))
 
 
 def outside_functions(node: ast.AST) -> Iterator[ast.AST]:

@@ -44,8 +44,12 @@ NEW_GENERATORS = (
     "its own seed. To repeat a run by hand, make the generator inside the model from a parameter `seed`."
 )
 MAY_BE_CHANGED = (
-    "The runs import {file}, because its model cannot be copied. They miss what is done to {names} under "
-    '`if __name__ == "__main__":`. If that changes a value, move it above that line.'
+    "The runs import {file}, so they miss what is done to {names} under "
+    '`if __name__ == "__main__":`. If the model needs that, move it above that line.'
+)
+READS_SURROUNDINGS = (
+    "The runs import {}, which reads the environment, the date or a server. Finished runs are reused "
+    'even if those give other values. In that case, pass "fresh=true".'
 )
 LEFT_STATE = (
     "The model was called before this experiment, and changes {}. Every run starts with what that call "
@@ -150,6 +154,8 @@ class _ScriptWays:
         if script.changes:
             return self._carried(self._file)
         if script.doubts or not script.is_repeatable:
+            if script.can_be_executed_again and (way := self._without_left_state()):
+                return way
             return self._carried_if_whole() or self._itself()
         named = self._stored.get(self.place.experiment)
         # Only the script's own file reuses the runs of an earlier import of it.
@@ -177,6 +183,20 @@ class _ScriptWays:
         except (ConfigurationError, FileWriteError):  # the import needs no copy and no file
             return None
 
+    def _without_left_state(self) -> Way | None:
+        """Import the model if a copy would hold what an earlier call has left, and gain nothing else."""
+        script = self.script
+        try:
+            left = self._file.left_state
+        except ConfigurationError:
+            return None
+        if not left or not {*script.doubts} <= {label.partition(".")[0] for label in left}:
+            return None
+        way = self._itself() if script.needs_own_name else self._top_level()
+        if script.reads_surroundings:
+            way.warnings.append(READS_SURROUNDINGS.format(script.script.path.name))
+        return way
+
     def _is_copy_exact(self) -> bool:
         """Return whether plain copies of the present values give what an import gives."""
         try:
@@ -197,13 +217,12 @@ class _ScriptWays:
         return self._imported(way, Form.TOP_LEVEL)
 
     def _itself(self) -> Way:
-        way = Way(model_overrides(self.model, self.script.program))
-        if self.script.doubts:
-            file, names = self.script.script.path.name, listed(self.script.doubts)
-            way.warnings.append(MAY_BE_CHANGED.format(file=file, names=names))
-        return self._imported(way, Form.SCRIPT)
+        return self._imported(Way(model_overrides(self.model, self.script.program)), Form.SCRIPT)
 
     def _imported(self, way: Way, form: Form) -> Way:
+        if self.script.doubts:
+            file = self.script.script.path.name
+            way.warnings.append(MAY_BE_CHANGED.format(file=file, names=listed(self.script.doubts)))
         # A call of the model above the guard is repeated by each import.
         state = left_state(self.script.cells, self.model, [self.script.top_level]).state
         if state:

@@ -291,6 +291,66 @@ def test_class_may_be_given_to_a_function_that_leaves_it_alone(body, is_imported
     assert swept == (by_hand, is_imported, [])
 
 
+@pytest.mark.parametrize(
+    ("top", "guarded"),
+    [
+        ("def high(): C['n'] = 3\nTABLE = {'a': [high]}", "TABLE['a'][0]()"),
+        ("def high(): C['n'] = 3\nSTEPS = [high]", "for step in STEPS: step()"),
+        ("def high(): C['n'] = 3\nalias = high", "alias()"),
+        ("class Setter:\n def go(self): C['n'] = 3\nsetter = Setter()", "setter.go()"),
+        ("use = lambda n: C.update(n=n)", "use(3)"),
+        ("use = C.update", "use(n=3)"),
+        ("import functools\nuse = functools.partial(dict.update, C)", "use(n=3)"),
+    ],
+)
+def test_change_by_code_that_a_variable_holds_reaches_the_runs(top, guarded):
+    swept, _ = script(f"C = {{'n': 1}}\n{top}\ndef f(): return C['n']", guarded)
+    assert swept == (3, False, [])
+
+
+def test_value_that_depends_on_being_the_script_reaches_the_runs():
+    assert script("N = 3 if __name__ == '__main__' else 1\ndef f(): return N")[0] == (3, False, [])
+
+
+@pytest.mark.parametrize(
+    ("guarded", "n"), [("f().calibrate()", 3), ("m = f(); m.prepare()", 3), ("f().step()", 1)]
+)
+def test_method_that_no_run_calls_is_no_pilot_call(guarded, n):
+    methods = """
+        def step(self):
+            global N
+            N = 9
+        def prepare(self): self.calibrate()
+        def calibrate(self):
+            global N
+            N = 3
+        def n(self): return N
+    """
+    swept, _ = script(f"N = 1\nclass f:{methods}", guarded)
+    assert swept.result.n() == n
+
+
+def test_setter_that_was_imported_by_name_is_named():
+    swept, _ = script(
+        "import config\nfrom config import use\ndef f(): return config.CURRENT", "use(3)"
+    )
+    assert "`use(3)` does not reach the runs" in swept.warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("top", "guarded", "warning"),
+    [
+        ("import numpy as np\nN = 1", "print(np.round(waits, 2))", "what is done to waits"),
+        ("import os\nN = os.environ.get('BEDS')", "pass", "reads the environment"),
+    ],
+)
+def test_script_with_a_doubt_is_imported_if_a_copy_would_hold_a_pilot_call(top, guarded, warning):
+    model = "waits = []\ndef f():\n waits.append(N or 1)\n return len(waits)"
+    swept, _ = script(f"{top}\n{model}", f"f()\n{guarded}")
+    assert swept[:2] == (1, True)
+    assert warning in swept.warnings[0]
+
+
 def test_call_after_the_sweep_is_no_pilot_call():
     assert script(STATES["waits"], CARRY)[0] == (1, False, [])
 
