@@ -80,7 +80,8 @@ def means_frame(
 
 def steps_with_plain_names(steps: pd.DataFrame) -> pd.DataFrame:
     """Return the steps with a last column for each swept parameter whose plain name no series has."""
-    settings = [name for name in steps if name not in without_settings(steps)]
+    names = list(steps.columns)
+    settings = [name for name in names if name not in without_settings(names)]
     plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
     added = {name: steps[key] for name, key in plain.items() if name not in steps}
     return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
