@@ -196,10 +196,15 @@ def contents_of(
     of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     tags = _common(point.tags for point in points)
-    result = RESULT + keys.get(first or "", "")
-    means = [point.metrics[result] for point in points if result in point.metrics]
-    metrics = ({result: statistics.mean(means)} if means else {}) | dict(found.metrics)
+    opening = [*of_outcomes.values(), RESULT + keys.get(first or "", "")]
+    metrics = _means_over(points, opening) | dict(found.metrics)
     return [*points, *nested, whole(params=_common(params.values()), tags=tags, metrics=metrics)]
+
+
+def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, float]:
+    """Return the mean of some metrics over the points that have them."""
+    values = {key: [each.metrics[key] for each in points if key in each.metrics] for key in keys}
+    return {key: statistics.mean(own) for key, own in values.items() if own}
 
 
 def _outcome_keys(results: ExperimentResults) -> dict[str, str]:

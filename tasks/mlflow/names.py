@@ -9,8 +9,9 @@ A point therefore has all its settings as parameters, also unset ones and hashes
 Hashes and quorumlab's own bookkeeping are tags too, such as `quorumlab.code`, which scripts read as well.
 
 No metric can be left out either, because scripts search for `cpu_seconds` and `live/finished`.
-So the model's first result is logged once more, as `Result/wait`, which sorts before those. The
-experiment's own run has it too, since MLflow compares a parent along with its children.
+So the outcomes are logged as `Outcome/ill.max`, which sorts before those. `Result/ill` is a copy of the
+first metric's last value. It comes next, and serves for models without outcomes, such as the built-in one.
+The experiment's own run has the means of both, since MLflow compares a parent along with its children.
 
 Parameters get no such copy, because the parallel coordinates would show both. Their names stay as
 released, since users' scripts search by them.

@@ -106,3 +106,26 @@ def test_reference_that_has_enough_replicates_is_not_to_be_extended():
         found.notes[0]
         == f"To know, set experiment.replicates={found.replicates_needed} in the study"
     )
+
+
+OUTBREAK = """
+def town(seed):
+    height, end = map(float, open("cost.txt").read().split())
+    return {"ill": [max(end * (day > 8), height * (1 - abs(day - 8) / 8)) for day in range(30)]}
+"""
+
+
+@pytest.mark.parametrize("direction", ["metrics.ill=lower", "outcomes.peak=max(ill):lower"])
+@pytest.mark.parametrize("end", [0, 100])
+def test_doubled_peak_is_worse_also_if_the_outbreak_no_longer_ends(direction, end):
+    Path("model.py").write_text(OUTBREAK)
+    settings = SETTINGS.replace("shop", "town").split()[:-1]
+    for name, values in (("a", "50 0"), ("b", f"100 {end}")):
+        Path("cost.txt").write_text(values)
+        own = [direction, f"experiment.name={name}", "experiment.replicates=2"]
+        config, points = compose_experiment([*settings, *own])
+        run_experiment(config, points)
+        with opened(Path("workspace")) as (workspace, ledger):
+            found = judge_night(workspace, ledger, "example", config)
+    assert found.status == "worse"
+    assert any("peak" in each and "100" in each and "50" in each for each in found.worse)

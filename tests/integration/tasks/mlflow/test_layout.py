@@ -78,7 +78,7 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
         assert run.data.params.keys() >= PARAMETERS_OF_0_5
         for key in ("code", "model", "seeding"):
             assert run.data.params[key] == run.data.tags[f"quorumlab.{key}"]
-        assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Result/wait"
+        assert min(run.data.metrics) == next(iter(run.data.metrics)) == "Outcome/wait"
         assert len(run.data.tags["quorumlab.code"]) == 64
         assert run.info.run_id in whole.data.tags["mlflow.note.content"] or run is whole
     # The page opens on the parallel coordinates, which take the parameters that differ.
@@ -86,8 +86,23 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
         k for point in points for k, _ in point.data.params.items() - whole.data.params.items()
     }
     assert differing == {"parameters.limit", "parameters.speed"}
-    assert {point.data.metrics["Result/wait"] for point in points} == {10.5, 5.5}
-    assert whole.data.metrics["Result/wait"] == 8
+    for key in ("Outcome/wait", "Result/wait"):
+        assert {point.data.metrics[key] for point in points} == {10.5, 5.5}
+        assert whole.data.metrics[key] == 8
+
+
+@pytest.mark.parametrize(
+    ("words", "key"),
+    [(["metrics.ill=lower"], "Outcome/ill.max"), (["outcomes.peak=max(ill)"], "Outcome/peak")],
+)
+def test_points_have_the_peak(folder, words, key):
+    ill = "[top * max(0, 1 - abs(day - 8) / 8) for day in range(30)]"
+    Path("town.py").write_text(f"def town(top=1): return dict(ill={ill})")
+    options = {"parameters": {"top": [5, 9]}, "workspace": folder, "replicates": 1}
+    quorumlab.run(*QUICK, *words, model="town.py:town", **options)
+    points = [run for run in runs_in(client_of(folder), "town") if PARENT in run.data.tags]
+    assert sorted(point.data.metrics[key] for point in points) == [5, 9]
+    assert min(points[0].data.metrics) == key
 
 
 def test_points_follow_their_parent_when_it_is_replaced(folder, monkeypatch):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pytest
@@ -91,5 +92,7 @@ def expect_comparison(page: Page, n_runs: int, *more: str) -> None:
         ("Parallel Coordinates Plot", ("parameters.spending", "parameters.traders", *more)),
     ):
         page.get_by_role("tab", name=tab).click()
-        for name in ("Result/poor", *names):
+        outcome = page.locator("svg:visible").get_by_text(re.compile("^Outcome/poor"))
+        expect(outcome.first).to_be_visible()
+        for name in names:
             expect(page.locator("svg:visible").get_by_text(name, exact=True).first).to_be_visible()

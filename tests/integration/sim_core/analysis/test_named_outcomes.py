@@ -1,0 +1,127 @@
+"""The outcomes that a study names, or that quorumlab chooses, are the same in every output."""
+
+import random
+
+import pytest
+
+import quorumlab
+from tests.support.commands.inline import QUICK, call
+from tests.support.commands.projects import attempt, ran, shared_project, write
+
+MODELS = """
+import random
+
+class Town:
+    def __init__(self, size=10, seed=0):
+        self.size, self.day, self.ill, self.recovered = size, 0, 0, 0
+        self.extra = random.Random(seed).randrange(9)
+    def step(self):
+        self.day += 1
+        self.ill = max(0, 3 - abs(self.day - 4)) * (self.size + self.extra)
+        self.recovered += self.ill / 10
+    def metrics(self):
+        return {"ill": self.ill, "recovered": self.recovered}
+
+def desk(busy=1):
+    gaps = [1, 9] * 10 + [1]
+    return [{"time": sum(gaps[:n]), "present": busy * (n % 2 == 0)} for n in range(len(gaps))]
+
+def plan(kind="a", seed=0):
+    return {"cost": {"a": 5, "b": 1, "c": 9}[kind] + random.Random(f"{seed}{kind}").random() / 9}
+"""
+TOWN = ("--model", "models.py:Town", "simulation.steps=12", "experiment.seeds=[1,2]")
+SWEEP = ("-m", *TOWN, "parameters.size=10,20,40", "check_seed=false")
+SIZES = (10, 20, 40)
+EXTRA = sum(random.Random(seed).randrange(9) for seed in (1, 2)) / 2
+PEAKS = [3 * (size + EXTRA) for size in SIZES]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, {"models.py": MODELS}):
+        yield
+
+
+def answer(name):
+    return call("compare", name, columns=400).out
+
+
+def test_study_names_its_outcomes_and_every_table_has_them():
+    outcomes = "outcomes:\n  peak: max(ill):lower\n  attack: recovered / size\n"
+    write({"conf/study/ill.yaml": f"# @package _global_\n{outcomes}"})
+    ran(*SWEEP, "+study=ill", name="study")
+    results = quorumlab.load("study")
+    assert results.means["peak"].tolist() == PEAKS
+    attack = [0.9 * (size + EXTRA) / size for size in SIZES]
+    assert results.means["attack"].tolist() == pytest.approx(attack)
+    assert results.runs["peak"].mean() == pytest.approx(sum(PEAKS) / 3)
+    said = answer("study")
+    assert 0 < said.index("peak rises with size") < said.index("attack")
+    assert "recovered" not in said
+
+
+def test_further_outcome_simulates_nothing():
+    ran(*SWEEP, "outcomes.peak=max(ill)", name="more")
+    more = ran(*SWEEP, "outcomes.peak=max(ill)", "outcomes.half=peak / 2", name="more")
+    assert "(6 reused)" in more.said
+    assert quorumlab.load("more").means["half"].tolist() == [peak / 2 for peak in PEAKS]
+
+
+def test_outcomes_from_python_and_steps_by_a_plain_name():
+    settings = [f"{key}={value}" for key, value in QUICK.items()]
+    results = quorumlab.run(
+        *settings,
+        model="models.py:Town",
+        parameters={"size": list(SIZES), "seed": [1, 2]},
+        steps=12,
+        outcomes={"peak": "max(ill)"},
+        quiet=True,
+    )
+    assert results.means["peak"].tolist() == PEAKS
+    assert (
+        results.steps.groupby(["size", "step"])["ill"].mean().groupby("size").max().tolist()
+        == PEAKS
+    )
+
+
+@pytest.mark.parametrize("words", [(), ("metrics.ill=lower",)])
+def test_chosen_peak_is_in_the_means_with_and_without_a_direction(words):
+    name = f"chosen{len(words)}"
+    ran(*SWEEP, *words, name=name)
+    assert "peak of ill rises with size" in answer(name)
+    assert quorumlab.load(name).means["max(ill)"].tolist() == PEAKS
+
+
+def test_undefined_outcome_is_missing_and_reported():
+    done = ran(*SWEEP, "outcomes.odd=1 / (size - 20)", name="odd")
+    assert "odd is missing in 2 of 6 runs: a division by zero" in done.said
+    values = quorumlab.load("odd").means["odd"].tolist()
+    assert values == pytest.approx([-0.1, float("nan"), 0.05], nan_ok=True)
+
+
+@pytest.mark.parametrize(
+    ("word", "message"),
+    [
+        ("outcomes.x=ill +", "expected a number or a name"),
+        ("outcomes.label=ill", "Choose another"),
+        ("outcomes.x=recoverd / 2", "recovered"),
+        ("outcomes.ill=max(ill)", "another name"),
+    ],
+)
+def test_mistake_is_refused_with_its_key(word, message):
+    done = attempt(*SWEEP, word, "experiment.name=wrong", "experiment.keep_old=true")
+    assert done.code != 0
+    assert "outcomes" in done.err
+    assert message in done.err
+
+
+def test_log_of_events_is_averaged_over_its_time():
+    ran("-m", "--model", "models.py:desk", "parameters.busy=1,2,3", name="desk")
+    means = quorumlab.load("desk").means["mean(present, over=time)"]
+    assert means.tolist() == pytest.approx([0.1, 0.2, 0.3])
+
+
+def test_few_strings_get_the_answer_of_a_sweep():
+    words = ("parameters.kind=a,b,c", "experiment.replicates=4")
+    ran("-m", "--model", "models.py:plan", *words, name="plans")
+    assert "cost differs with kind" in answer("plans")
