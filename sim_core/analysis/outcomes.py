@@ -323,7 +323,9 @@ class _Chooser:
         if not any(course.has_gaps for course in self.series.courses.get(metric, ())):
             names.append(metric)
         shares = {name: 1 - np.isfinite(table.values(name)).mean() for name in names}
-        notable = [name for name in names if shares[name] >= NOTABLE and _is_by_chance(name, table)]
+        notable = [name for name in names if NOTABLE <= shares[name] < 1]
+        # A result that only some points have, such as that of a part which they lack, is no finding.
+        notable = [name for name in notable if name != outcome.name or _is_by_chance(name, table)]
         if self.is_open(metric) and notable:
             name = max(notable, key=shares.__getitem__)
             what = "finite value" if np.isinf(table.values(name)).any() else "value"

@@ -59,12 +59,12 @@ def test_code_decides_what_is_merged():
 
 
 def test_worker_names_eight_subjects():
-    many, one = of_worker(dict.fromkeys("abcdefghi", "text")), of_worker({"z": "text"})
+    many, one = of_worker(dict.fromkeys("abcdefghi", b"data")), of_worker({"z": b"data"})
     assert shown(one, many) == [DROPPED.format("z, a, b, c, d, e, f, g, h and others")]
 
 
 def test_runs_of_two_releases_give_one_warning():
-    old, (a, b, c) = DROPPED.format("a"), (of_worker({name: "text"}) for name in "abc")
+    old, (a, b, c) = DROPPED.format("a"), (of_worker({name: b"data"}) for name in "abc")
     assert shown(old, a) == [old]
     assert shown(b, c, old) == [DROPPED.format("b, c, a")]
 
@@ -79,8 +79,8 @@ def test_last_value_has_its_code_in_any_release():
 
 
 def test_added_warnings_stay_apart_and_details_have_sentences():
-    run = record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": "text"})]})
-    run = run.with_warnings([Doubt.from_json(of_worker({name: "text"})) for name in "bc"])
+    run = record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": b"data"})]})
+    run = run.with_warnings([Doubt.from_json(of_worker({name: b"data"})) for name in "bc"])
     assert run_warnings([run]) == run.details["warnings"] == list(map(DROPPED.format, "abc"))
 
 

@@ -84,7 +84,9 @@ def test_numbers_go_on_after_a_new_import(imported, source):
     numbers = []
     for _ in range(3):  # a restored model is saved again
         numbers += [depot.Order().id, depot.Order().id]
-        saved = dumps(global_state.variables(["depot"]), ["depot"])
+        found = global_state.variables(["depot"]).items()
+        # Mesa's counters hold the models of other tests.
+        saved = dumps({route: value for route, value in found if route[0] == "depot"}, ["depot"])
         depot = imported(source)
         global_state.set_variables(loads(saved))
     assert numbers == [0, 1, 2, 3, 4, 5]

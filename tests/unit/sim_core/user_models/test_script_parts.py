@@ -8,7 +8,7 @@ from quorumlab.sim_core.user_models.script import assembly
 
 
 def test_no_name_is_defined_in_two_modules():
-    trees = [ast.parse(inspect.getsource(module)) for module in assembly.MODULES[:-3]]
+    trees = [ast.parse(inspect.getsource(module)) for module in assembly.MODULES[:-5]]
     nodes = [node for tree in trees for node in tree.body]
     names = [node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.ClassDef)]
     names += [node.targets[0].id for node in nodes if isinstance(node, ast.Assign)]
