@@ -190,6 +190,10 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
             again = subject.results(number, keeps_all=True)
             sameness.unsteady |= {each.name for each in mismatches(again, first)[0]}
         sameness.not_kept |= _warned_of(["not-kept"], now, then)
+        # Strings are compared only in a run without numbers (`sim_core/runs/same_run.py`).
+        for run in (now, then):
+            strings = run.details.get("categories", {}).keys() - run.metrics.keys()
+            sameness.not_kept |= strings if run.metrics else set()
         sameness.lost_tables |= _warned_of(LOST_TABLES, now, then)
         sameness.outside = new.written_outside | old.written_outside
         sameness.covered |= compared

@@ -18,13 +18,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.runs.series import Series
+
+if TYPE_CHECKING:  # comparing a table must not need its libraries
+    from quorumlab.sim_core.runs.series import Series
 
 STATES = "states"
 """Key of a run's details: the states of each variable of agents that it has counted."""

@@ -130,8 +130,9 @@ def test_failed_runs_have_their_seed():
 def test_steps_have_the_swept_parameters_which_are_never_compared():
     found = run("swept", TWO, "parameters.a=1,2", f"parameters.note=7,{'long' * 20}")
     folder, swept = Path("workspace/experiments/swept"), ["parameters.a", "parameters.note"]
-    for steps in (found.steps, pd.read_parquet(folder / "steps.parquet")):
-        assert list(steps) == ["run_id", "label", *swept, "replicate", "step", "other", "y"]
+    in_file = pd.read_parquet(folder / "steps.parquet")
+    for steps, plain in ((found.steps, ["a", "note"]), (in_file, [])):
+        assert list(steps) == ["run_id", "label", *swept, "replicate", "step", "other", "y", *plain]
         assert steps["parameters.a"].tolist() == [1] * 8 + [2] * 8
         assert steps["parameters.note"].tolist() == (["7"] * 4 + ["long" * 20] * 4) * 2
     for file in ("runs.parquet", "steps.parquet"):

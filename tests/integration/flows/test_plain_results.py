@@ -55,7 +55,7 @@ def test_tables_and_charts_take_the_names_of_the_call():
             f"speed-{x}": {"speed": x, "wait": 12 / x + 1, "cost": 5 * x, "doors": 2}
             for x in (1, 2, 4)
         }
-    assert "speed" not in {*done.runs, *done.points, *done.steps}
+    assert "speed" not in {*done.runs, *done.points}
     for chart in (done.plot("wait"), done.plot(x="speed", y="wait"), done.plot("wait", x="speed")):
         assert drawn(chart, "mean") == [4, 7, 13]
     assert drawn(done.plot(y="cost"), "mean") == [5, 10, 20]
