@@ -110,6 +110,7 @@ def run_records(
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
     defined = _named_outcomes(experiment) if outcomes is None else outcomes
+    section = experiment.config.get("metrics")  # the built-in model has other settings there
     meanings = Meanings(
         declared,
         named,
@@ -117,7 +118,7 @@ def run_records(
         cost_parts=priced,
         units=shown,
         defined=defined,
-        is_described_by_user="metrics" in experiment.config,
+        is_described_by_user=isinstance(section, Mapping) and section.keys() >= declared.keys(),
     )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
     maker = _RecordMaker(experiment, labels, values, executions or {}, units, meanings, comparison)
