@@ -60,7 +60,8 @@ def test_kill_on_processes_and_the_rest_on_ray(program, model):
     assert done.returncode == 0, done.stderr
     runs = program.summary()["runs"]
     assert [run["metrics"]["cash"] for run in runs] == EXPECTED
-    assert all(run["steps_executed"] <= 10 for run in runs[2:])
+    # One run for each seed may simulate the warm-up: as a leader, or for the check.
+    assert sum(run["steps_executed"] > 10 for run in runs) <= 2
     assert any(run["steps_shared"] == 40 for run in runs)
     assert program.run("replay", runs[-1]["run_id"]).returncode == 0
 
