@@ -81,7 +81,7 @@ def test_points_of_one_sweep_and_of_two_are_compared(
         if name == "three-coins":
             picture("mlflow_runs")
     page.get_by_role("button", name="Compare", exact=True).first.click()
-    expect_comparison(page, 14, "started")
+    expect_comparison(page, 14, "code")  # the page opens on the first three parameters that differ
 
 
 def expect_comparison(page: Page, n_runs: int, *more: str) -> None:
