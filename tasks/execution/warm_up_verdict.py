@@ -1,4 +1,4 @@
-"""What the check of a saved warm-up can find (`check_warm_up.py`), and what the user is told."""
+"""What the check of a saved warm-up can find (`check_warm_up.py`), and its warnings."""
 
 from __future__ import annotations
 

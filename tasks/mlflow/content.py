@@ -210,9 +210,7 @@ def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, flo
 def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
     """Return MLflow's key of each outcome that the answer is about, in the answer's order."""
     meanings = results.meanings
-    # A model that describes its metrics, as the built-in one does, has them under their own names.
-    is_described = bool(meanings.declared) and not meanings.is_described_by_user
-    if not meanings.outcomes or (is_described and not meanings.defined):
+    if not meanings.outcomes:
         return {}
     told = meanings.told(metric_names(results.records))
     main = [name for name in told if not getattr(meanings.outcome(name), "is_minor", False)]

@@ -1,6 +1,6 @@
 """Tell whether the runs can import a script, instead of getting copies of its values.
 
-An import executes the top level anew, so each run starts as the script does: objects that were the same
+An import executes the top level again, so each run starts as the script does: objects that were the same
 stay the same, and a call of the model under `if __name__ == "__main__":` leaves nothing behind. But it
 skips all else that stands under that *guard* too. Whether that matters is read from the script's text.
 In this one, the model reads `PRICES` and `LIMIT`:

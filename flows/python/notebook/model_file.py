@@ -199,8 +199,9 @@ def _with_imports(modules: set[str]) -> set[str]:
 
 
 def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool:
-    """Return whether the file has a changed value. Otherwise the runs import it anew."""
-    cells, holder = writer.cells, change.holder
+    """Return whether the file has a changed value. Otherwise the runs import it again."""
+    cells = writer.cells
+    holder = change.holder
     is_of_cells = holder is cells.variables or cells.has_defined(holder)
     return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
 

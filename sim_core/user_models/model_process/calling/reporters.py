@@ -15,8 +15,8 @@ Each public function that the file itself defines is a *reporter*. A run gives w
 A class that runs in one call is read once, after that call. The reporters of a function get its
 return value. What a reporter returns goes through `Report.flatten`, like the model's own results.
 
-Reporters take the place of the two sources that are only a last resort: attributes that nobody has
-named, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
+Reporters take the place of the two sources that are only a last resort: unnamed
+attributes, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
 
 Nothing is undone after a reporter, because no list of its possible effects is complete.
 `trials/reporters.py` compares a run with and without the reporters instead.

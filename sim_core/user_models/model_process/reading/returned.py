@@ -68,7 +68,7 @@ def metrics_of(
 ) -> Values:
     """Return the numbers in a returned value or, if it has none, in the object that was run.
 
-    Their tables go into the report. Reporters take the place of the attributes that nobody has named.
+    Their tables go into the report. Reporters take the place of the unnamed attributes.
     """
     if model is None and not attributes and is_plain_dict(value):  # which holds no table
         return report.flatten(value)

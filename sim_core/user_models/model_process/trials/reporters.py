@@ -8,7 +8,7 @@ three ways:
 2. the metrics that the model reports itself, in every step;
 3. what all reporters return at the end, since a model may report nothing else.
 
-For the third, the file is imported anew. A reporter may remember earlier steps in a variable of its
+For the third, the file is imported again. A reporter may remember earlier steps in a variable of its
 module, such as a running peak, and that is no change of the model. The reporters are called in reverse
 order, so that one also shows its effect on those after it if the model runs in one call.
 
