@@ -196,8 +196,8 @@ def contents_of(
     of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     tags = _common(point.tags for point in points)
-    opening = [*of_outcomes.values(), RESULT + keys.get(first or "", "")]
-    metrics = _means_over(points, opening) | dict(found.metrics)
+    metrics = dict.fromkeys(of_outcomes.values(), math.nan)  # `names.py` says why
+    metrics |= _means_over(points, [RESULT + keys.get(first or "", "")]) | dict(found.metrics)
     return [*points, *nested, whole(params=_common(params.values()), tags=tags, metrics=metrics)]
 
 

@@ -11,7 +11,10 @@ Hashes and quorumlab's own bookkeeping are tags too, such as `quorumlab.code`, w
 No metric can be left out either, because scripts search for `cpu_seconds` and `live/finished`.
 So the outcomes are logged as `Outcome/ill.max`, which sorts before those. `Result/ill` is a copy of the
 first metric's last value. It comes next, and serves for models without outcomes, such as the built-in one.
-The experiment's own run has the means of both, since MLflow compares a parent along with its children.
+
+MLflow compares a parent along with its children, so the experiment's own run needs these metrics too. Its
+outcomes are NaN, which the plots leave out. With a number, the parent would be drawn as a further point at
+the highest value of each swept parameter. `Result/ill` is its points' mean there, as released.
 
 Parameters get no such copy, because the parallel coordinates would show both. Their names stay as
 released, since users' scripts search by them.

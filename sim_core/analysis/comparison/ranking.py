@@ -146,7 +146,8 @@ class Ranking:
             return f"{first.label} leads in {self.metric}{self.when} on the seeds that the points share"
         among = " among the points with all values" if ahead else ""
         verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
-        return f"{first.label} {verb} the {most} mean {self.metric}{self.when} ({value}){among}"
+        mean = "mean of" if "(" in self.metric else "mean"
+        return f"{first.label} {verb} the {most} {mean} {self.metric}{self.when} ({value}){among}"
 
     @property
     def answer(self) -> str:

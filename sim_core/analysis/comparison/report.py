@@ -108,7 +108,8 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     )
     # A selection gives points unequal numbers of runs on purpose, so none is reported as unpaired.
     paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
-    directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
+    ordered = [*told, *(column for column in columns if not column.outcome)]
+    directions = [column for column in ordered if column.meaning.better != Direction.NEITHER]
     directions = directions if question.with_verdicts else directions[:1]
     ranked_factors = factors if question.with_verdicts else []
     rankings = (
@@ -119,7 +120,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     )
     alone = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
     settings = {record.label: record.point for record in records}
-    keys, ordered = question.one_at_a_time, [*told, *(c for c in columns if not c.outcome)]
+    keys = question.one_at_a_time
     swings = [tornado for c in ordered if keys for tornado in tornados(c, settings, keys)]
     return Report(
         baseline=baseline,
@@ -228,9 +229,13 @@ def _tradeoff(
         names = directed([question.tradeoff.cost, question.tradeoff.effect])
         cost, effect = (by_name[name] for name in names)
         return tradeoff_of(cost, effect, has_draws=has_draws, prices=question.tradeoff.prices)
-    if len(directions) != 2 or question.one_at_a_time:
+    # The peak and the last value of one metric are no two goals.
+    goals: dict[str, Column] = {}
+    for column in directions:
+        goals.setdefault(column.outcome.metric if column.outcome else column.metric, column)
+    if len(goals) != 2 or question.one_at_a_time:
         return None
-    return tradeoff_of(*directions, has_draws=has_draws, prices=None)
+    return tradeoff_of(*goals.values(), has_draws=has_draws, prices=None)
 
 
 def _percentiles(

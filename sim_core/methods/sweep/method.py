@@ -96,8 +96,9 @@ class SweepMethod(Method):
 
     @property
     def _has_outcomes(self) -> bool:
-        """Whether an answer is wanted, and the user has left the choice of its outcomes to quorumlab."""
-        return self.config.output.tables and Question.of(self.config).leaves_outcomes_open
+        """Whether an output needs outcomes, and the user has left their choice to quorumlab."""
+        are_shown = self.config.output.tables or self.config.tracking.kind != "off"
+        return are_shown and Question.of(self.config).leaves_outcomes_open
 
     @property
     def _is_sampled(self) -> bool:

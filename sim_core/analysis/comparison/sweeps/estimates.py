@@ -105,11 +105,15 @@ class Estimates:
         return np.asarray(stdtrit(self.own_freedom(), 1 - alpha / 2) * np.sqrt(self.variances))
 
 
-def means_of(column: Column, labels: Sequence[str], scale: float) -> Estimates:
-    """Return the means of points that have finite values, divided by `scale`."""
+def means_of(
+    column: Column, labels: Sequence[str], scale: float, *, of_logarithms: bool = False
+) -> Estimates:
+    """Return the means of points that have finite values, divided by `scale`, or of their logarithms."""
     from scipy.sparse import csr_array
 
     samples = [column.finite[label] / scale for label in labels]
+    if of_logarithms:
+        samples = [np.log(values) for values in samples]
     means, sizes = np.array([s.mean() for s in samples]), np.array([len(s) for s in samples])
     parts = [(s - s.mean()) / math.sqrt(len(s) * max(len(s) - 1, 1)) for s in samples]
     seeds: dict[Key, int] = {}

@@ -47,7 +47,11 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     pairwise,
     shape_of,
 )
-from quorumlab.sim_core.analysis.comparison.sweeps.surface import Surface, spans_powers_of_ten
+from quorumlab.sim_core.analysis.comparison.sweeps.surface import (
+    Surface,
+    are_apart,
+    spans_powers_of_ten,
+)
 from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
 
 FOR_NEIGHBOURS = 0.1
@@ -56,6 +60,10 @@ STANDS_OUT = 0.002
 """Without replicates, an effect is described if the roughness of the grid would give it this rarely."""
 MOST = 0.3
 """Without replicates, one of several factors is also described if it has this share of the variance."""
+DOUBLED = 2.0
+"""Logarithms are tested too if all runs of some point are this many times all runs of another."""
+FOR_LOGARITHMS = 0.2
+"""The part of a factor's error rate that then goes to that test."""
 FEWEST_DIFFERENCES, SHORT = 3, 12
 
 
@@ -119,6 +127,7 @@ class _Tests:
         self._has_all = len(set(self._labels)) == len(column.finite)
         self._is_exact = column.is_exact or column.are_copies
         self._is_single = self._sizes.min() == 1 and not self._is_exact
+        self._are_doubled = self._sizes.min() > FEW_SEEDS and are_apart(self._samples, DOUBLED)
         values = self._means.values
         is_by_ratios = spans_powers_of_ten(values, self._samples)
         if self._is_single:
@@ -148,8 +157,10 @@ class _Tests:
                 is_zero=is_zero,
             )
         share, p = min(1.0, float(self._sizes @ fitted**2) / self._squares), self._p(term, sums)
-        if self.surface.is_by_ratios and p is not None:
+        if p is not None and self.surface.is_by_ratios:
             p = self._p_with_ratios(term, p)
+        elif p is not None and self._are_doubled and len(term.axes) == 1:
+            p = self._p_with_logarithms(term, p)
         is_plain = self._is_plain(term, share)
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:
@@ -206,6 +217,18 @@ class _Tests:
         if sums.is_exact:  # on every seed, the means have the same ratios
             return p_of_differences
         return min(1.0, 2 * p_of_differences, 2 * sums.p_of_all())
+
+    def _p_with_logarithms(self, term: Term, p_of_differences: float) -> float:
+        """Also test the logarithms of the runs, whose noise is even where it grows with the mean.
+
+        The logarithms of the means would not do here: one large run makes them differ, and 30 skewed
+        points without an effect then get a finding in a third of all sweeps.
+        """
+        logarithms = means_of(self._column, self._labels, self._scale, of_logarithms=True)
+        sums = logarithms.combined(term.contrasts)
+        if sums.is_exact:
+            return p_of_differences
+        return min(1.0, p_of_differences / (1 - FOR_LOGARITHMS), sums.p_of_all() / FOR_LOGARITHMS)
 
     def _is_small(self, term: Term, sums: Estimates, isolated: Values) -> bool:
         """Return whether an effect is too small to matter, both on average and in each group of cells."""

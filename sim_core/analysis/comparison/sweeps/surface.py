@@ -39,12 +39,18 @@ def spans_powers_of_ten(means: Values, samples: Sequence[Values]) -> bool:
     `samples` are the runs of each mean. A long tail can spread the means by chance, but not all runs.
     """
     least, most = POWERS_OF_TEN
-    if (
-        min(map(np.min, samples)) <= 0
-        or not means.max() / most < means.min() <= means.max() / least
-    ):
+    return are_apart(samples, APART) and means.max() / most < means.min() <= means.max() / least
+
+
+def are_apart(samples: Sequence[Values], ratio: float) -> bool:
+    """Return whether all runs are positive, and those of some point are `ratio` times those of another.
+
+    >>> are_apart([np.array([8.0, 15.0]), np.array([53.0, 178.0])], 2.0)
+    True
+    """
+    if min(map(np.min, samples)) <= 0:
         return False
-    return bool(max(map(np.min, samples)) >= APART * min(map(np.max, samples)))
+    return bool(max(map(np.min, samples)) >= ratio * min(map(np.max, samples)))
 
 
 def logarithms(means: Estimates) -> Estimates:

@@ -89,6 +89,7 @@ def test_chosen_peak_is_in_the_means_with_and_without_a_direction(words):
     name = f"chosen{len(words)}"
     ran(*SWEEP, *words, name=name)
     assert "peak of ill rises with size" in answer(name)
+    assert "dominated" not in answer(name)  # the peak and the last value are no two goals
     assert quorumlab.load(name).means["max(ill)"].tolist() == PEAKS
 
 

@@ -2,6 +2,7 @@
 
 import getpass
 import json
+import math
 import os
 import re
 import shutil
@@ -88,7 +89,8 @@ def test_points_are_children_and_their_comparison_opens_on_a_parameter_and_a_res
     assert differing == {"parameters.limit", "parameters.speed"}
     for key in ("Outcome/wait", "Result/wait"):
         assert {point.data.metrics[key] for point in points} == {10.5, 5.5}
-        assert whole.data.metrics[key] == 8
+    assert whole.data.metrics["Result/wait"] == 8
+    assert math.isnan(whole.data.metrics["Outcome/wait"])  # so no plot takes the parent for a point
 
 
 @pytest.mark.parametrize(

@@ -134,3 +134,5 @@ def test_headline_says_what_is_not_known():
         "stock of x are worse; about 40 would tell."
     )
     assert night.to_markdown().startswith("# b: passed, but too few replicates to know\n")
+    hopeless = night.model_copy(update={"replicates_needed": 79_000})
+    assert hopeless.headline.endswith("stock of x are worse.")

@@ -295,3 +295,20 @@ def test_brackets_are_explained_if_only_a_later_metric_has_them():
 def test_steepest_curve_is_named(slopes, level):
     runs = noisy(lambda a, b: a * slopes[b], SQUARE, sd=0)
     assert f"and most where b is {level} (0 to 30)" in said(runs)
+
+
+def test_noise_that_grows_with_the_mean_hides_no_effect_among_many_outcomes():
+    delays = {1: [10, 10, 10, 8, 15], 2: [58, 43, 32, 36, 33], 3: [53, 109, 178, 87, 122]}
+    rng = np.random.default_rng(1)
+
+    def model(replicate, a):
+        return {"delay": delays[a][replicate]} | {f"other_{k}": rng.random() for k in range(12)}
+
+    answer = answer_of(report_of(runs_of(model, grid(a=delays))))
+    assert answer.texts[0].startswith("delay rises with a")
+
+
+def test_skewed_points_that_lie_apart_by_chance_get_no_finding():
+    rng = np.random.default_rng(1)
+    sweeps = (runs_of(lambda _, a: rng.lognormal(0, 1.5), grid(a=range(30)), 4) for _ in range(20))
+    assert sum(bool(findings(runs)) for runs in sweeps) <= 2
