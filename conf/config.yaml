@@ -79,6 +79,7 @@ comparison:
   percentiles: [] # across runs, such as [50, 95]
   tradeoff: null # {cost: METRIC, effect: METRIC}
   timing_seconds: null # how long a scheduled study may time a changed model; null: as long as its runs took, at least 60; 0: no timing
+  where: {} # the answer is about the points with these values, such as {loss: 0.5}
 
 checkpoint:
   every: 50

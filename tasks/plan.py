@@ -52,10 +52,10 @@ def renewed(
     with planning_cache(config.workspace):
         if (base := model.renewed(stored)) == stored:
             return config, points
-        each = {point.label: model.renewed(stored | point.settings) for point in points}
+        each = [model.renewed(stored | point.settings) for point in points]
     return config.with_settings(base), [
-        Point(label=label, settings={k: v for k, v in values.items() if v != base[k]})
-        for label, values in each.items()
+        point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base[k]}})
+        for point, values in zip(points, each, strict=True)
     ]
 
 

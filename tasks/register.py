@@ -118,7 +118,11 @@ def write_plan(
     """
     now, config = time.time(), session.config
     points = [
-        {"label": point.label, "settings": point.settings, "values": values}
+        dict(
+            point.model_dump(mode="json", exclude={"settings"}),
+            settings=point.settings,
+            values=values,
+        )
         for point, values in zip(plan.points, plan.values, strict=True)
     ]
     # A method's memory is stored as further fields of the first point, see `memory_of`.

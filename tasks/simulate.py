@@ -243,7 +243,9 @@ class _Dispatcher:
         context.unfinished.show(context.workload.activity())
         try:
             while waiting or running or context.shared or context.returned or waiting.holds_runs:
-                waiting.add([context.returned.popleft() for _ in range(len(context.returned))])
+                waiting.take_back(
+                    [context.returned.popleft() for _ in range(len(context.returned))]
+                )
                 waiting.release(
                     [context.warmed_up.popleft() for _ in range(len(context.warmed_up))]
                 )

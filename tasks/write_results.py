@@ -59,6 +59,7 @@ HIDDEN = {
     "cost_of_resources",
     "seed_is_given",
     "is_deterministic",
+    "origin",
 }
 PAGE, RECORD, SUMMARY = "report.html", "made.json", "summary.json"
 RUNS, STEPS = "runs.parquet", "steps.parquet"

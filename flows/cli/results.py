@@ -112,6 +112,13 @@ def compare(
         str | None,
         Option(metavar="OLD", help="Compare each point with the same point of this experiment."),
     ] = None,
+    where: Annotated[
+        list[str] | None,
+        Option(
+            metavar="FACTOR=VALUE,...",
+            help="Use only the points with these values, such as loss=0.5. Repeatable.",
+        ),
+    ] = None,
 ) -> None:
     """Find the best point, and test which points differ from a baseline.
 
@@ -120,6 +127,7 @@ def compare(
 
     quorumlab compare results.csv --point policy --seed seed
     """
+    from quorumlab.sim_core.runs.slices import parse_where
     from quorumlab.sim_core.text.escaping import csv_text, for_json
     from quorumlab.tasks.read_table import MLFLOW, is_table
 
@@ -132,6 +140,7 @@ def compare(
         "deterministic": deterministic,
         "percentiles": percentile or (),
         "tradeoff": _tradeoff(tradeoff) if tradeoff else None,
+        "where": parse_where(where or ()),
     }
     experiments = experiments or []
     no_file = f"there is no file {experiments[0]}" if experiments else "no file is named"

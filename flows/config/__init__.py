@@ -20,7 +20,8 @@ model (`sim_core.user_models`). `values.read_values` stops before that step.
 4. `values` has the model complete the result, and the model's schema validates it. Steps 3 and 4
    are done for the configuration, and again for each combination. `offered_intervention` first
    leaves out an intervention that only the model's file has.
-5. `design_points` makes the points of a design. `tables`, `calibration` and `search` add what a
+5. `points` combines the sweeps with the points and parts of a study, `labels` names them, and
+   `design_points` makes the points of a design. `tables`, `calibration` and `search` add what a
    table of draws, a calibration or a search needs.
 6. `derived_values` keeps the interpolations that must follow values which are drawn later, and
    `command_line` records the command.

@@ -7,7 +7,7 @@ a staff of 3, and not the number that Hydra saw.
 1. `interpolations_in` adds the texts of the model's interpolations to its settings, in the field
    `interpolations`, with the values outside the model's sections that they refer to.
 2. `sim_core.runs.derived` applies those texts whenever a value is set. It can only follow plain
-   references, and `why_composed` says why a key needs Hydra instead.
+   references and formulas, and `why_composed` says why a key needs Hydra instead.
 3. `with_needed_interpolations` finally drops the texts that follow no drawn or searched key. The field
    is part of the run keys, so a value must give the same key whether it was typed or interpolated.
 """
@@ -78,7 +78,9 @@ def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
         if overlap([follower], early):
             return f"{start}, but must be known before the runs are planned. Give it a fixed value"
         if not is_plain(text) or "" in sources_in(follower, text):
-            return f"{start}. Use only plain references there, such as ${{{key}}}"
+            return (
+                f"{start}. Use only plain references there, such as ${{{key}}}, and ${{calc:...}}"
+            )
         if (
             is_within(follower, _sections_of(settings["model"]))
             and part_at(settings, follower) is ABSENT
@@ -104,7 +106,8 @@ def with_needed_interpolations(
         settings = {key: part for key, part in point.settings.items() if key != INTERPOLATIONS}
         if own := needed_interpolations(base | point.settings, keys):
             settings[INTERPOLATIONS] = own
-        found.append(Point(label=point.label, settings=settings))
+        derived = tuple((base | point.settings).get(INTERPOLATIONS, {}).get("texts", ()))
+        found.append(point.model_copy(update={"settings": settings, "derived": derived}))
     return config.model_copy(update={INTERPOLATIONS: of_base}), found
 
 

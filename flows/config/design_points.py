@@ -17,7 +17,7 @@ from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, Sampled
 from quorumlab.sim_core.config.factors import Factor
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import planner_of
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import STEPS_ARE_NO_FACTOR, Point
 from quorumlab.sim_core.runs.point_maker import KEEP, Compose, PointMaker, value_at
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.text.messages import shown
@@ -132,11 +132,7 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
     """
     for key, factor in factors.items():
         if key == "simulation.steps":
-            raise ConfigurationError(
-                "simulation.steps cannot be a factor: a short run is the beginning "
-                "of a long one, and each step's figures are in steps.parquet",
-                key=place,
-            )
+            raise ConfigurationError(STEPS_ARE_NO_FACTOR, key=place)
         top = key.split(".")[0]
         if top in ExperimentConfig.model_fields and top not in ModelSettings.model_fields:
             raise ConfigurationError(

@@ -38,6 +38,8 @@ class Given(str):
 
 Rows = Sequence[Sequence[Given]]
 """The values of each point."""
+Parts = Sequence[tuple[str, ...]]
+"""For each row, the names of the parts that have it. It is empty for a study without parts."""
 
 
 def set_key(values: dict[str, Any], key: str, value: Any) -> None:
@@ -55,16 +57,32 @@ def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
     values[name] = copied(value)
 
 
-def as_typed(rows: Rows) -> list[str]:
+def as_typed(rows: Rows, parts: Parts = ()) -> list[str]:
     """Return the overrides with which a command would make the same points."""
-    columns: dict[str, dict[str, None]] = {}
-    for word in itertools.chain(*rows):
-        columns.setdefault(word.key, {})[str(word)] = None
+    if parts:
+        grids = {
+            name: [row for row, own in zip(rows, parts, strict=True) if name in own]
+            for name in dict.fromkeys(itertools.chain(*parts))
+        }
+        swept = {
+            name: list(itertools.starmap(_typed, _columns(own).items()))
+            for name, own in grids.items()
+        }
+        return [f"+points.{name}={override_value(words)}" for name, words in swept.items()]
+    columns = _columns(rows)
     grid = itertools.islice(itertools.product(*columns.values()), len(rows) + 1)
     if list(grid) == list(map(tuple, rows)):
         return [_typed(key, words) for key, words in columns.items()]
     points = ([_typed(word.key, [word]) for word in row] for row in rows)
     return [f"+points.p{n}={override_value(point)}" for n, point in enumerate(points, 1)]
+
+
+def _columns(rows: Rows) -> dict[str, dict[str, None]]:
+    """Return the distinct overrides of each key."""
+    columns: dict[str, dict[str, None]] = {}
+    for word in itertools.chain(*rows):
+        columns.setdefault(word.key, {})[str(word)] = None
+    return columns
 
 
 def _typed(key: str, words: Iterable[str]) -> str:

@@ -46,8 +46,10 @@ from quorumlab.flows.config.variables import explained_copying, take_variables
 from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.arithmetic import FormulaError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
+from quorumlab.sim_core.runs.formulas import RESOLVER, calculated, for_omegaconf
 from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.text.messages import describe_validation, shown
@@ -62,7 +64,7 @@ DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|outcomes|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"\+*(parameters|classes|metrics|outcomes|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
 """Sections whose keys Hydra cannot know: users choose them, or the section is null by default."""
@@ -139,6 +141,8 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     # The overrides of a study's points are resolved later, in each point.
     points = {key: values.pop(key) for key in ("points",) if key in values}
     refuse_large_interpolations(values)
+    if not OmegaConf.has_resolver("calc"):  # a program's own stays in use
+        values = _with_formulas(values)
     own = values.pop("hydra", {}).get("job", {})
     settings = composition.hydra if any("${hydra" in text for text in texts.values()) else {}
     config = OmegaConf.create(
@@ -157,6 +161,21 @@ def _resolved(config: Any, keys: Iterable[str]) -> Values:
         key: OmegaConf.to_container(part, resolve=True) if OmegaConf.is_config(part) else part
         for key, part in parts.items()
     }
+
+
+def _with_formulas(value: Any, key: str = "") -> Any:
+    """Return a part of a configuration in which OmegaConf can resolve each `${calc:...}`."""
+    if isinstance(value, dict):
+        return {name: _with_formulas(part, f"{key}.{name}") for name, part in value.items()}
+    if isinstance(value, list):
+        return [_with_formulas(part, key) for part in value]
+    try:
+        rewritten = for_omegaconf(value) if isinstance(value, str) else value
+    except FormulaError as error:
+        raise ConfigurationError(str(error), key=key.lstrip(".")) from error
+    if rewritten is not value and not OmegaConf.has_resolver(RESOLVER):
+        OmegaConf.register_new_resolver(RESOLVER, calculated)
+    return rewritten
 
 
 def _replaced(value: Any, old: str, new: str) -> Any:

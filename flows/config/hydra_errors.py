@@ -99,6 +99,7 @@ def _describe_hydra(error: Exception) -> str:
     """Return Hydra's message without its advice to developers, and with the key that was probably meant."""
     text = _text_of(error)
     if isinstance(error, OmegaConfBaseException) and error.full_key:
+        text = text.rpartition("FormulaError raised while resolving interpolation: ")[2]
         return f"{error.full_key}: {shortened(text.partition(' full_key:')[0], MAX_MESSAGE)}"
     if plugin := re.search(r"Could not find '(hydra/(launcher|sweeper))/", text):
         return f"{plugin[1]}: {hydra_advice(plugin[1])}"

@@ -25,6 +25,12 @@ from quorumlab.sim_core.built_in.engine.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.runs.formulas import (
+    START,
+    interpolations,
+    with_interpolations,
+    with_quoted_formulas,
+)
 from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
 
@@ -98,7 +104,32 @@ def check_overrides(
 
 def for_hydra(override: str) -> str:
     """Return an override of a command, a point or a sweep, with the quotes that Hydra needs and knows."""
-    return quote_paths(without_quoted_names(override))
+    return quote_paths(quote_formulas(without_quoted_names(override)))
+
+
+def quote_formulas(override: str) -> str:
+    r"""Let users type a formula without the quotes that Hydra and OmegaConf each need.
+
+    >>> print(quote_formulas("parameters.b=${calc:sqrt(${parameters.a})},1"))
+    parameters.b='${calc:\'sqrt(${parameters.a})\'}',1
+    """
+    key, equals, value = override.partition("=")
+    if not START.search(value):
+        return override
+    rest = with_interpolations(value, lambda _: "")
+    if re.fullmatch(r"""(['"]).*\1""", rest) and rest.count(rest[0]) == 2:
+        is_escaped = "\\" in value
+        return override if is_escaped else f"{key}={quoted(with_quoted_formulas(value[1:-1]))}"
+    if re.search(r"""['"]""", rest):
+        return override
+
+    def quoted_item(item: re.Match[str]) -> str:
+        return quoted(with_quoted_formulas(re.sub("\0", lambda _: next(hidden), item[0])))
+
+    # An item of a sweep, a list or a dictionary is quoted whole, with any text around its formula.
+    hidden = iter(interpolations(value))
+    masked = with_interpolations(value, lambda _: "\0")
+    return key + equals + re.sub(r"[\w./-]*(\0[\w./-]*)+", quoted_item, masked)
 
 
 def quote_options(override: str) -> str:

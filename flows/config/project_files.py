@@ -17,7 +17,7 @@ from hydra.errors import HydraException
 from hydra.plugins.config_source import ConfigResult
 from hydra.plugins.search_path_plugin import SearchPathPlugin
 from omegaconf import OmegaConf
-from omegaconf.errors import OmegaConfBaseException
+from omegaconf.errors import GrammarParseError, OmegaConfBaseException
 from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
@@ -30,6 +30,7 @@ from quorumlab.flows.config.search_path import (
     own_folders,
 )
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.formulas import NEEDS_QUOTES, START
 from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
@@ -130,7 +131,9 @@ class ProjectSource(FileConfigSource):
 def unreadable(file: Path, error: Exception) -> ConfigurationError:
     """Return the error for a YAML file that cannot be read."""
     reason = str(error).replace(f'in "{file}", ', "at ")
-    return ConfigurationError(f"{in_project(file)}: {shortened(reason, MAX_REASON)}")
+    is_formula = isinstance(error, GrammarParseError) and START.search(str(error.value))
+    advice = f". {NEEDS_QUOTES}" if is_formula else ""
+    return ConfigurationError(f"{in_project(file)}: {shortened(reason, MAX_REASON)}{advice}")
 
 
 @contextmanager

@@ -73,8 +73,8 @@ def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:
     if math.prod(map(len, alternatives.values())) > MAX_COMBINATIONS:
         swept = [shortened(key) for key, words in alternatives.items() if len(words) > 1]
         raise ConfigurationError(
-            f"{listed(swept)}: the sweep has more than {MAX_COMBINATIONS:,} combinations. Use fewer "
-            "values, or sample them with design=sobol"
+            f"{listed(swept)}: the sweep has more than {MAX_COMBINATIONS:,} combinations. For that "
+            "many, list the values in design.factors with design=grid, or sample them with design=sobol"
         )
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -35,13 +35,15 @@ from quorumlab.flows.config.overrides import as_name, refuse_hostile
 from quorumlab.flows.config.own_models import how_to_choose
 from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
+from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
-from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within, sources_in
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, is_within, part_at, sources_in
+from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
@@ -58,16 +60,38 @@ def load_values(
     note_policies(word for own in study.values() for word in own)
     # For a user's model, this freezes the project, reads the ledger and tries the model.
     complete = Preparation.of(load_model(values["model"])).complete
-    values = complete(without_offer(values, config_name, overrides, complete))
-    resolve = partial(composed, config_name, overrides)
+    values = without_offer(values, config_name, overrides, complete)
     texts = unresolved(config_name, overrides).values
+    _expect_no_pasted_numbers(values, texts, complete)
+    values = complete(values)
+    resolve = partial(composed, config_name, overrides)
     return values | interpolations_in(values["model"], texts, resolve), study
+
+
+def _expect_no_pasted_numbers(
+    values: Values, unresolved_values: Values, complete: Callable[[Values], Values]
+) -> None:
+    """Refuse `1-${parameters.share}` for a parameter whose default is a number, which would get "1-0.4"."""
+    for key, text in texts_in({"parameters": unresolved_values.get("parameters") or {}}).items():
+        value = part_at(values, key)
+        if not (isinstance(value, str) and is_arithmetic(value)):
+            continue
+        others = dict(values["parameters"])
+        others.pop(key.split(".")[1], None)
+        if type(part_at(complete(values | {"parameters": others}), key)) in (int, float):
+            raise ConfigurationError(
+                f"{shortened(text)} gives the string {value!r}, but this parameter is a number. "
+                f"Write ${{calc:{shortened(text)}}}",
+                key=key,
+            )
 
 
 def note_policies(overrides: Iterable[str]) -> None:
     """Make the functions that overrides give to `intervention.apply` part of every point's version."""
-    pairs = (word.lstrip("+").partition("=") for word in overrides)
-    note_functions(value.strip("'\"") for key, _, value in pairs if key == APPLY_KEY)
+    own = [word for word in overrides if key_of(word) == APPLY_KEY]
+    # An override of a part may name several.
+    each = (word for swept in own for (word,) in expand([swept]))
+    note_functions(word.partition("=")[2].strip("'\"") for word in each)
 
 
 def read_values(

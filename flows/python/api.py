@@ -50,7 +50,7 @@ def run(
     *overrides: str,
     points: Mapping[str, Sequence[str]] | None = None,
     model: ModelArgument = None,
-    parameters: Mapping[str, Any] | pd.DataFrame | None = None,
+    parameters: Mapping[str, Any] | list[Mapping[str, Any]] | pd.DataFrame | None = None,
     intervention: Mapping[str, Any] | None = None,
     outcomes: Mapping[str, str] | None = None,
     replicates: int | None = None,
@@ -66,11 +66,13 @@ def run(
     Args:
         overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
             `"parameters.a=1,2"` is a sweep; it needs no `-m`.
-        points: Overrides of each point, by its label; by default those of the study.
+        points: Overrides of each point, by its label; by default those of the study. A point
+            with a sweep or a design is a part of the study.
         model: A function or class, imported or defined in this script or notebook. Or a text as for
             `--model`: `"wolves.py:WolfSheep"`.
         parameters: The model's arguments by name. A list, a range or a one-dimensional array is
-            swept. A data frame has a row for each point. With this argument, `pd.DataFrame(results)`
+            swept. A list of such dictionaries joins their grids, as the parts `part1`, `part2` and so on.
+            A data frame has a row for each point, and an empty cell keeps the default. With this argument, `pd.DataFrame(results)`
             works as after Mesa's `batch_run`; `results.to_frame()` always does.
         intervention: A change in mid-run, such as `{"step": 400, "tax": [0, 0.01]}`. The other names
             are attributes of the model, or the arguments of the function under `"apply"`. Lists are
@@ -115,7 +117,9 @@ def run(
         words, rows = arguments.resolved(
             str(word) for own in (points or {}).values() for word in own
         )
-        config, found = compose_study(words, multirun=True, points=points, given=rows)
+        config, found = compose_study(
+            words, multirun=True, points=points, given=rows, parts=arguments.parts
+        )
     return _results(
         config,
         found,

@@ -18,6 +18,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.slices import Where
 
 
 def changes_frame(
@@ -29,6 +30,7 @@ def changes_frame(
     alpha: float | None,
     smallest_effect: float | None,
     group: str | None,
+    where: Where,
 ) -> pd.DataFrame:
     """Return a row for each point and metric, with the answer in `attrs["sentence"]`.
 
@@ -51,6 +53,7 @@ def changes_frame(
             alpha=alpha,
             smallest_effect=[] if smallest_effect is None else [f"{100 * smallest_effect:.12g}%"],
             group=group,
+            where=where,
         )
     frame = pd.DataFrame(report.rows())
     frame.attrs = {"sentence": "\n".join(about["answer"]), "notes": about["notes"]}

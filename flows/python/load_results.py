@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import cache
@@ -14,6 +14,8 @@ from quorumlab.flows.python.results import Results
 from quorumlab.flows.terminal.experiments import swept_in
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.counts import run_counts
@@ -22,6 +24,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import for_reading, method_of
 from quorumlab.sim_core.methods.conclusion import findings_of
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.runs.slices import NO_SLICES, Where, conditions_of
 from quorumlab.sim_core.system.folders.workspace import Workspace
 from quorumlab.tasks.report.origin import source_of
 
@@ -54,13 +57,24 @@ def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
     return pd.DataFrame(rows, columns=COLUMNS)
 
 
-def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
+def load(
+    name: str,
+    *,
+    workspace: Path | str | None = None,
+    metrics: Sequence[str] = (),
+    where: Where | None = None,
+) -> Results:
     """Return the results of an experiment so far.
 
-    `metrics` are expressions to add to `means`, `runs` and `points`, such as `"max(ill)"` or `"length"`.
+    Args:
+        name: The name of the experiment.
+        workspace: The workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
+        metrics: Expressions to add to `means`, `runs` and `points`, such as `"max(ill)"` or `"length"`.
+        where: A value or a list of values for some factors, such as `{"loss": 0.5}`. The tables, the
+            answer and the charts then have only these points. It replaces the study's own slice.
 
     Raises:
-        UserError: there is no such experiment or metric, or no workspace.
+        UserError: there is no such experiment, metric, factor or value, or no workspace.
 
     Examples:
         >>> done = load("tills", metrics=["max(queue)"])
@@ -77,7 +91,11 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, found.records, metrics)
-        method, so_far = method_of(for_reading(config)), History(ledger, experiment, found)
+        so_far = History(ledger, experiment, found)
+        if where is not None:
+            found = found.within(_checked(where, config))
+            config = _with_slice(config, where, found.labels)
+        method = method_of(for_reading(config))
 
         @cache
         def conclude() -> Findings:
@@ -99,12 +117,27 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             place.experiment(name),
             config,
             runs_frame(found.records),
-            steps_with_plain_names(found.steps),  # read while the ledger is open
+            steps_with_plain_names(found.steps, found.records),  # read while the ledger is open
             pd.DataFrame(points),
             found,
             conclude,
             so_far,
         )
+
+
+def _checked(where: Where, config: ExperimentConfig) -> Where:
+    if not isinstance(where, Mapping):
+        raise UserError('where: expected a dictionary such as {"loss": 0.5, "rule": ["a", "b"]}')
+    if where and not config.can_be_sliced:
+        raise UserError(f"where: {NO_SLICES}. Select rows of the results' tables instead")
+    return where
+
+
+def _with_slice(config: ExperimentConfig, where: Where, labels: Sequence[str]) -> ExperimentConfig:
+    """Return a configuration with another slice. Its baseline stays if that is among the `labels`."""
+    baseline = config.comparison.baseline
+    changes = {"where": conditions_of(where), "baseline": baseline if baseline in labels else None}
+    return config.model_copy(update={"comparison": config.comparison.model_copy(update=changes)})
 
 
 def chosen_workspace(workspace: Path | str | None) -> Path:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Self
 
-from quorumlab.flows.config.given import Given
+from quorumlab.flows.config.given import Given, Parts
 from quorumlab.flows.config.overrides import choices_of, override_value, quoted
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.sweeps import key_of
@@ -61,6 +61,8 @@ class Arguments:
     orchestrator: str | None
     intervention: Any = None
     warnings: list[str] = field(default_factory=list)
+    parts: Parts = ()
+    """The parts of each row that `resolved` has returned."""
     _files: ExitStack = field(default_factory=ExitStack)
 
     def __post_init__(self) -> None:
@@ -101,7 +103,8 @@ class Arguments:
         Raises:
             UserError: an argument cannot be used, or a setting is given twice.
         """
-        parameters = Parameters.of(self.parameters)
+        defaults = _defaults_of(self.model)
+        parameters = Parameters.of(self.parameters, defaults)
         words = [_setting(name, v) for name, v in self.settings.items() if v is not None]
         seeds = parameters.take_seeds()
         if seeds:
@@ -111,15 +114,18 @@ class Arguments:
                 )
             words += [f"seed_parameter={seeds[0]}", f"experiment.seeds={override_value(seeds[1])}"]
         for name, value in () if parameters.is_table else (self.parameters or {}).items():
-            if type(value) in (tuple, set) and _has_number_as_default(self.model, name):
+            if type(value) in (tuple, set) and isinstance(defaults.get(name), int | float):
                 self.warnings.append(
                     f"{name} gets the whole {type(value).__name__}. To sweep it, pass a list."
                 )
         rows = parameters.rows(is_exact=callable(self.model))
         change = InterventionArgument(self.intervention)
-        _expect_once([*words, *rows[0], *change.given_keys()], [*self.overrides, *others])
+        given = {word.key: word for row in reversed(rows) for word in row}.values()
+        _expect_once([*words, *given, *change.given_keys()], [*self.overrides, *others])
         of_model, places = self._model_overrides(parameters, change.from_cells())
-        rows = [[*row, *more] for row in rows for more in change.rows(places)]
+        changes = list(change.rows(places))
+        rows = [[*row, *more] for row in rows for more in changes]
+        self.parts = [own for own in parameters.parts for _ in changes]
         # A cell is run again after each edit, with the same name. Its earlier results are then set
         # aside, where a command would refuse the name.
         is_edited_often = self.settings["name"] is not None and is_in_cells()
@@ -165,7 +171,14 @@ class Arguments:
         """
         makers = dict.fromkeys(parameters.literals, LITERAL)
         _expect_python(self.model, [*makers, *parameters.choices])
-        given = [] if parameters.is_table else (self.parameters or {}).values()
+        grids = (
+            self.parameters
+            if parameters.parts
+            else []
+            if parameters.is_table
+            else [self.parameters or {}]
+        )
+        given = [value for grid in grids for value in grid.values()]
         passed = [v for each in given for v in (each, *(each if type(each) is list else ()))]
         choices: dict[str, Mapping[str, object]] = dict(parameters.choices)
         if policies:
@@ -254,6 +267,6 @@ def _expect_python(model: Any, names: Sequence[str]) -> None:
             )
 
 
-def _has_number_as_default(model: Any, name: str) -> bool:
-    parameter = parameters_of(model).get(name) if callable(model) else None
-    return parameter is not None and isinstance(parameter.default, int | float)
+def _defaults_of(model: Any) -> dict[str, Any]:
+    parameters = parameters_of(model).items() if callable(model) else ()
+    return {name: each.default for name, each in parameters if each.default is not each.empty}

@@ -12,6 +12,9 @@ In the last two cases, the setting `classes.NAME` names the function that turns 
 
 A list, a range or an array of one dimension is swept. A tuple is one value, unlike in Mesa's `batch_run`,
 because it is usually a size or a position.
+
+A list of dictionaries is a study with parts, each a grid, as in scikit-learn's `ParameterGrid`. It becomes
+a table, in which a parameter that a part does not name has an `EMPTY` cell, and so keeps its default.
 """
 
 from __future__ import annotations
@@ -26,6 +29,7 @@ from datetime import date, timedelta
 from enum import Enum
 from numbers import Number
 from pathlib import PurePath
+from types import MappingProxyType
 from typing import Any
 
 import numpy as np
@@ -38,8 +42,14 @@ from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.model_process.calling.arguments import REPLACE
 
 SEEDS = ("seed", "rng")
+SAME_SEEDS = (
+    "all points get the same seeds. Remove {}, and pass "
+    'replicates=N, or "experiment.seeds=[1,2]" as the first argument'
+)
 MAX_LITERAL = 200
 SCALARS = (type(None), bool, int, float, str)
+EMPTY = object()
+"""A cell of a table that leaves the parameter as it is."""
 OF_NUMPY = (np.bool_, np.integer, np.floating, np.str_)
 
 
@@ -53,25 +63,47 @@ class Parameters:
     """The parameters whose values are stored as Python literals."""
     choices: dict[str, dict[str, object]] = field(default_factory=dict)
     """Those whose values are stored as labels, with the object of each label."""
+    parts: list[tuple[str, ...]] = field(default_factory=list)
+    """For a list of dictionaries: the part of each row."""
+    defaults: Mapping[str, Any] = field(default_factory=dict)
+    """The model's defaults, if the model was given as a function or class."""
 
     @classmethod
-    def of(cls, given: Any) -> Parameters:
-        """Read a dictionary or a data frame.
+    def of(cls, given: Any, defaults: Mapping[str, Any] = MappingProxyType({})) -> Parameters:
+        """Read a dictionary, a list of dictionaries or a data frame.
 
         Raises:
-            ConfigurationError: it is neither, or has no point or too many.
+            ConfigurationError: it is none of these, or has no point or too many.
         """
         given, is_table = {} if given is None else given, hasattr(given, "iterrows")
+        if isinstance(given, list) and given and all(isinstance(x, Mapping) for x in given):
+            return cls._of_parts([cls.of(each) for each in given], defaults)
         if not is_table and not isinstance(given, Mapping):
             raise ConfigurationError(
-                f'parameters: expected a dictionary such as {{"speed": [1, 2]}}, or a data frame, not {shortened(repr(given))}'
+                f'parameters: expected a dictionary such as {{"speed": [1, 2]}}, a list of those, or a data frame, not {shortened(repr(given))}'
             )
         for name, n in Counter(list(given)).items():
             if not isinstance(name, str) or n > 1 or not all(name.split(".")):
                 raise ConfigurationError(f"parameters: {name!r} is no name, or is given twice")
-        if is_table:
-            _expect_full(given)
-        return cls({name: values_of(name, each) for name, each in given.items()}, is_table)
+        if not is_table:
+            return cls({name: values_of(name, each) for name, each in given.items()})
+        _expect_points(given)
+        columns = {name: _cells_of(name, own, defaults.get(name)) for name, own in given.items()}
+        return cls(columns, is_table=True, defaults=defaults)
+
+    @classmethod
+    def _of_parts(cls, grids: Sequence[Parameters], defaults: Mapping[str, Any]) -> Parameters:
+        if any(grid.take_seeds() for grid in grids):
+            raise ConfigurationError(f"parameters: {SAME_SEEDS.format('the seeds from the parts')}")
+        every = (
+            (f"part{number}", dict(zip(grid.columns, row, strict=True)))
+            for number, grid in enumerate(grids, 1)
+            for row in itertools.product(*grid.columns.values())
+        )
+        rows = list(itertools.islice(every, MAX_COMBINATIONS + 1))
+        names = dict.fromkeys(name for grid in grids for name in grid.columns)
+        columns = {name: [row.get(name, EMPTY) for _, row in rows] for name in names}
+        return cls(columns, is_table=True, parts=[(part,) for part, _ in rows], defaults=defaults)
 
     def take_seeds(self) -> tuple[str, list[int]] | None:
         """Remove a parameter that lists seeds, as in a call of `batch_run`. Return its name and them."""
@@ -108,23 +140,47 @@ class Parameters:
         Raises:
             ConfigurationError: there are too many points, or one is there twice.
         """
-        columns = [
-            [Given(f"parameters.{name}", v) for v in self.stored(name, values, is_exact=is_exact)]
-            for name, values in self.columns.items()
-        ]
+        columns = [self._words(name, is_exact=is_exact) for name in self.columns]
         every = zip(*columns, strict=True) if self.is_table else itertools.product(*columns)
-        counts = Counter(itertools.islice(every, MAX_COMBINATIONS + 1))
+        rows = [
+            tuple(word for word in row if word is not None)
+            for row in itertools.islice(every, MAX_COMBINATIONS + 1)
+        ] or [()] * len(self.parts)
+        counts = Counter(zip(rows, self.parts or [()] * len(rows), strict=True))
         if counts.total() > MAX_COMBINATIONS:
             raise ConfigurationError(
                 f"parameters: there are more than {MAX_COMBINATIONS:,} points. Use fewer values"
             )
-        repeated = next((row for row, n in counts.items() if n > 1), None)
+        repeated = next((row or ["an empty row"] for (row, _), n in counts.items() if n > 1), None)
         if repeated:
             raise ConfigurationError(
                 f"{shortened(listed(repeated))} is there twice. To repeat a point, pass replicates=N. "
                 "To give the model a whole list, put it into another: [[1, 1]]"
             )
-        return list(map(list, counts))
+        parts_of: dict[tuple[Given, ...], tuple[str, ...]] = {}
+        for row, parts in counts:
+            parts_of[row] = (*parts_of.get(row, ()), *parts)
+        self.parts = list(parts_of.values()) if self.parts else []
+        return list(map(list, parts_of))
+
+    def _words(self, name: str, *, is_exact: bool) -> list[Given | None]:
+        """Return the override of each value of a parameter, and None for an empty cell."""
+        values = self.columns[name]
+        present = [value for value in values if value is not EMPTY]
+        stored = iter(self.stored(name, present, is_exact=is_exact))
+        if len(present) == len(values) or name not in (*self.literals, *self.choices):
+            return [
+                None if v is EMPTY else Given(f"parameters.{name}", next(stored)) for v in values
+            ]
+        # `classes.NAME` holds at all points, so each needs a value that it can turn into an object.
+        if name not in self.defaults:
+            raise ConfigurationError(
+                f"parameters: {name} takes objects, so every part or row needs a value of it. Add one"
+            )
+        self.columns[name] = [self.defaults[name] if v is EMPTY else v for v in values]
+        self.literals = [each for each in self.literals if each != name]
+        self.choices.pop(name, None)
+        return self._words(name, is_exact=is_exact)
 
 
 def values_of(name: str, given: Any) -> list[Any]:
@@ -140,22 +196,28 @@ def values_of(name: str, given: Any) -> list[Any]:
     return found
 
 
-def _expect_full(table: Any) -> None:
+def _expect_points(table: Any) -> None:
     if table.empty:
         raise ConfigurationError(
             "parameters: the data frame is empty. Give it a row for each point"
         )
     for name, column in table.items():
         if name in SEEDS and column.dtype.kind in "iu":
-            raise ConfigurationError(
-                f"parameters: all points get the same seeds. Remove the column {name}, and pass "
-                'replicates=N, or "experiment.seeds=[1,2]" as the first argument'
-            )
-        for row, value in column[column.isna()].items():
-            if value is not None:
-                raise ConfigurationError(
-                    f"parameters: column {name} has no value in row {row}. Fill it in, or remove the row"
-                )
+            raise ConfigurationError(f"parameters: {SAME_SEEDS.format(f'the column {name}')}")
+
+
+def _cells_of(name: str, column: Any, default: Any) -> list[Any]:
+    """Return the values in a column of a data frame. NaN and NA are empty cells, but None is a value."""
+    pairs = zip(values_of(name, column), column.isna(), strict=False)
+    cells: list[Any] = [
+        EMPTY if is_empty and value is not None else value for value, is_empty in pairs
+    ]
+    present = [cell for cell in cells if cell is not EMPTY]
+    # pandas turns whole numbers into floats if their column has an empty cell.
+    were_whole = all(type(cell) is float and cell.is_integer() for cell in present)
+    if len(present) < len(cells) and were_whole and not isinstance(default, float):
+        return [cell if cell is EMPTY else int(cell) for cell in cells]
+    return cells
 
 
 def _is_scalar(value: Any) -> bool:

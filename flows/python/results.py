@@ -247,6 +247,7 @@ class Results(RunData, ResultCharts):
                 alpha=alpha,
                 smallest_effect=smallest_effect,
                 group=group,
+                where=self.config.comparison.where,
             )
         assert not isinstance(baseline, Results)
         if group is not None:

@@ -69,12 +69,11 @@ def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
         is_unique = len(values) > MAX_VALUES or _identifies_runs(runs, name, len(values))
         if is_constant or is_unique or _repeats_setting(runs, name):
             continue
-        for value in values:
+        # Of two shares that add up to 1, the second says nothing new.
+        for value in values[:1] if is_in_all and len(values) == 2 else values:
             share = f"{name}={value}"
             words = f"the share of runs that end with {share}"
-            # Of two shares that add up to 1, the second says nothing new.
-            is_minor = is_in_all and values[1:] == [value]
-            yield Outcome(share, share, Statistic.SHARE, words, "share of runs", is_minor)
+            yield Outcome(share, share, Statistic.SHARE, words, "share of runs")
 
 
 def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.categories import categories_of, category_names
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord, part_column
 from quorumlab.sim_core.analysis.state_counts import with_zero_counts
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
@@ -61,6 +61,9 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
         while column in readers:  # such as the code of an `IntEnum`
             column += ".name"
         readers[column] = partial(_category, name)
+    part = part_column(records, readers)
+    if part is not None:
+        readers[part] = attrgetter("origin.part")
     columns = {}
     for name, read in readers.items():  # only one column at a time consists of Python's objects
         values = list(map(read, records))

@@ -16,6 +16,7 @@ is what refuses a mistake, as soon as the first runs have shown which metrics th
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -23,12 +24,15 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.analysis.categories import category_names
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics, as_dict
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names, with_metrics
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
+from quorumlab.sim_core.analysis.state_counts import unseen_counts, with_all_states
 from quorumlab.sim_core.config.outcomes import SECTION
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.metrics.arithmetic import Formula, Number, Undefined, parse_formula
+from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Definition
 from quorumlab.sim_core.runs.derived import ABSENT
 from quorumlab.sim_core.runs.draws import DRAWN, stored_setting
@@ -39,6 +43,8 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
 
 TAKEN, UNDEFINED = "outcome-name-taken", "outcome-undefined"
+UNSEEN = "outcome-unseen"
+SHARE = re.compile(r"([\w. ]+)=[^=()\[\]]+")
 STEPS = "simulation.steps"
 
 
@@ -53,7 +59,8 @@ def with_named_outcomes(
     taken = [name for name in formulas if name in known and formulas[name].only_operand != name]
     formulas = {name: formula for name, formula in formulas.items() if name not in known}
     operands = dict.fromkeys(chain.from_iterable(each.operands for each in formulas.values()))
-    runs = with_expressions(ledger, records, [name for name in operands if name not in formulas])
+    needed = [name for name in operands if name not in formulas]
+    runs, unseen = _with_unseen(ledger, with_expressions(ledger, records, needed), needed)
     columns = MetricColumns()
     reasons = Counter[tuple[str, str]]()
     for place, (record, run) in enumerate(zip(records, runs, strict=True)):
@@ -63,6 +70,9 @@ def with_named_outcomes(
             runs[place] = replace(run, metrics=columns.add(as_dict(record.metrics) | outcomes))
     n_runs = sum(bool(record.metrics) for record in records)
     warnings = [_name_taken(name) for name in taken]
+    warnings += [
+        Doubt(UNSEEN, "No run has had {subjects}, so it counts as 0", (n,)) for n in unseen
+    ]
     for (name, reason), count in reasons.items():
         message = f"{name} is missing in {count:,} of {n_runs:,} runs: {reason}"
         warnings.append(Doubt(UNDEFINED, message, (name,)))
@@ -70,6 +80,35 @@ def with_named_outcomes(
         first = next(place for place, run in enumerate(runs) if run.metrics)
         runs[first] = runs[first].with_warnings(warnings)
     return runs
+
+
+def _with_unseen(
+    ledger: Ledger, runs: list[RunRecord], operands: Sequence[str]
+) -> tuple[list[RunRecord], list[str]]:
+    """Return the runs with 0 for each state and category that none has had, and the names of these.
+
+    An experiment without deaths is the usual reference for one with deaths, and needs the same outcomes.
+    """
+    known = [*metric_names(runs), *category_names(runs)]
+    lacking = [name for name in operands if name not in known]
+    counts = unseen_counts(runs, dict.fromkeys(map(_series_in, lacking)))
+    if counts:
+        runs = with_expressions(ledger, with_all_states(runs, counts), lacking)
+    shares = [
+        name
+        for name in lacking
+        if (found := SHARE.fullmatch(name)) and not similar_names(found[1], known, likeness=0.8)
+    ]
+    if shares:
+        runs = with_metrics(runs, lambda run: dict.fromkeys(shares if run.metrics else (), 0.0))
+    return runs, [*counts, *shares]
+
+
+def _series_in(operand: str) -> str:
+    threshold = parse_threshold(operand)
+    inner = operand if threshold is None else threshold.metric
+    expression = parse_expression(inner)
+    return inner if expression is None else expression.series
 
 
 def _formula(definition: Definition, known: set[str]) -> Formula:
@@ -97,6 +136,9 @@ def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
     for values in (outcomes, run.metrics):
         if name in values:
             return values[name]
+    threshold = parse_threshold(name)
+    if threshold is not None and threshold.metric in outcomes:  # such as `missing(peak)`
+        return threshold.evaluate(outcomes[threshold.metric])
     value = _setting(run, name)
     return value if isinstance(value, int | float) else None
 
@@ -137,11 +179,12 @@ def expect_outcomes(
         if doubt.code == TAKEN:
             raise ConfigurationError(str(doubt), key=f"{SECTION}.{doubt.subjects[0]}")
     known = set(metric_names(ended))
+    unseen = [d.subjects[0] for d in ended[0].caveats.of_analysis if d.code == UNSEEN]
     points = list({run.label: run for run in ended}.values())
     for name, definition in ended[0].meanings.defined.items():
         key = f"{SECTION}.{name}"
         for operand in _formula(definition, known).operands:
-            if operand in known and operand != name:
+            if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
             settings = [_setting(run, operand) for run in points]
             if any(isinstance(each, int | float) for each in settings):
@@ -152,9 +195,21 @@ def expect_outcomes(
             if not (is_complete or is_doubtful):
                 continue
             if operand != name:
-                expect_named(ledger, with_expressions(ledger, ended, [operand]), [operand], key)
+                _expect_operand(ledger, ended, operand, definition, key)
             elif any(_is_undefined(doubt, name) for doubt in ended[0].caveats.of_analysis):
                 raise ConfigurationError(f"the model has no metric {shown(name)}", key=key)
+
+
+def _expect_operand(
+    ledger: Ledger, runs: Sequence[RunRecord], operand: str, definition: Definition, key: str
+) -> None:
+    try:
+        expect_named(ledger, with_expressions(ledger, runs, [operand]), [operand], key)
+    except UserError as error:
+        if f"-{operand}" not in definition.formula and f"{operand}-" not in definition.formula:
+            raise
+        advice = "If the hyphen is part of a name, put that name in backticks, as in `per-capita`"
+        raise ConfigurationError(error, code=error.code, advice=advice) from error
 
 
 def _is_undefined(doubt: Doubt, name: str) -> bool:

@@ -20,7 +20,7 @@ import pandas as pd
 from quorumlab.sim_core.analysis.batch_rows import rows_of_runs
 from quorumlab.sim_core.analysis.frames import without_settings
 from quorumlab.sim_core.analysis.intervals import Interval
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names, part_column
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.metrics.names import RESOURCES, own_name
 from quorumlab.sim_core.runs.derived import overlap
@@ -39,6 +39,9 @@ def rows_frame(workspace: Path, records: Sequence[RunRecord]) -> pd.DataFrame:
         if any(key in own and row.get(name) != own[key] for own, row in varied):
             values = pd.Series([own.get(key) for own, _ in varied])
             frame.insert(list(frame).index(name), _full_name(key), values)
+    part = part_column(records, frame.columns)
+    if part is not None:
+        frame[part] = [run.origin.part for run, _ in found]
     return frame
 
 
@@ -72,18 +75,26 @@ def means_frame(
         added = [
             each.name for each in outcomes.meanings.outcomes if each.name in outcomes.meanings.added
         ]
-        columns |= _means(outcomes.points, [name for name in added if name not in columns])
+        by_label = dict(zip(outcomes.labels, outcomes.points, strict=True))
+        own = [by_label[label] for label in results.labels]
+        columns |= _means(own, [name for name in added if name not in columns])
+    part = part_column(results.records, columns)
+    if part is not None:
+        columns[part] = [run and run.origin.part for run in points]
     # pandas cannot group by a name that both the index and a column have.
     index = pd.Index(results.labels, name=None if "label" in columns else "label")
     return pd.DataFrame(columns, index=index)
 
 
-def steps_with_plain_names(steps: pd.DataFrame) -> pd.DataFrame:
-    """Return the steps with a last column for each swept parameter whose plain name no series has."""
+def steps_with_plain_names(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return the steps with a last column for the part, and for each swept parameter's plain name if free."""
     names = list(steps.columns)
     settings = [name for name in names if name not in without_settings(names)]
     plain = {key.removeprefix(SECTION): key for key in settings if key.startswith(SECTION)}
     added = {name: steps[key] for name, key in plain.items() if name not in steps}
+    part = part_column(records, [*names, *added])
+    if part is not None:
+        added[part] = steps["label"].map({run.label: run.origin.part for run in records})
     return pd.concat([steps, pd.DataFrame(added)], axis="columns") if added else steps
 
 

@@ -12,7 +12,7 @@ values with another model's units and wording.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, RunMetrics
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
+from quorumlab.sim_core.runs.slices import PART, Where, selected, settings_of_point
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 
 
@@ -37,6 +38,21 @@ class Caveats(NamedTuple):
 
 
 NO_CAVEATS = Caveats()
+
+
+class PointOrigin(NamedTuple):
+    """How a point was made, as `Point` records it."""
+
+    parts: tuple[str, ...] = ()
+    derived: tuple[str, ...] = ()
+
+    @property
+    def part(self) -> str:
+        """The value in the column `part`. A point that two parts share has both names, as in `a+b`."""
+        return "+".join(self.parts)
+
+
+NO_ORIGIN = PointOrigin()
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +109,7 @@ class RunRecord:
     """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
     is_deterministic: bool = field(default=False, repr=False)
     """Whether its experiment declares that the model uses no randomness."""
+    origin: PointOrigin = field(default=NO_ORIGIN, repr=False)
 
     @property
     def pairing(self) -> tuple[int, int]:
@@ -136,6 +153,27 @@ def _read_warnings(stored: str) -> tuple[Caveats, dict[str, Any]]:
     if doubts:
         sentences["doubts"] = {key: str(each) for key, each in of_settings}
     return Caveats(of_model, of_settings), sentences
+
+
+def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | None:
+    """Return the name of the column for the parts of a study, or None if the study has none."""
+    if not any(record.origin.parts for record in records):
+        return None
+    return PART if PART not in taken else f"study.{PART}"
+
+
+def records_where(records: Sequence[RunRecord], where: Where) -> Sequence[RunRecord]:
+    """Return the runs of the points in a slice.
+
+    Raises:
+        ConfigurationError: A factor or a value is unknown, or the slice is empty.
+    """
+    if not where:
+        return records
+    examples = {record.label: record for record in records}.items()
+    points = {x: settings_of_point(run.config, run.origin.parts) for x, run in examples}
+    labels = set(selected(points, where))
+    return [record for record in records if record.label in labels]
 
 
 def metric_names(records: Sequence[RunRecord]) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -18,11 +19,12 @@ from quorumlab.sim_core.analysis.intervals import (
     point_intervals,
     shown_metrics,
 )
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names, records_where
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_doubts, run_warnings
 from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
 from quorumlab.sim_core.analysis.units import Units
 from quorumlab.sim_core.metrics.meanings import Definition
+from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
@@ -80,6 +82,24 @@ class ExperimentResults:
         added = point_intervals(records, self.labels, meanings_of(records).added)
         points = [own | more for own, more in zip(self.points, added, strict=True)]
         return ExperimentResults(records, self.point_descriptions, self._ledger, points)
+
+    def within(self, where: Where) -> ExperimentResults:
+        """Return the results of the points in a slice, which are numbered anew.
+
+        Raises:
+            ConfigurationError: A factor or a value is unknown, or the slice is empty.
+        """
+        if not where:
+            return self
+        runs = records_where(self.records, where)
+        kept = sorted({run.point_index for run in runs})
+        places = {old: new for new, old in enumerate(kept)}
+        return ExperimentResults(
+            [replace(run, point_index=places[run.point_index]) for run in runs],
+            [self.point_descriptions[index] for index in kept],
+            self._ledger,
+            [self.points[index] for index in kept],
+        )
 
     @cached_property
     def main_metrics(self) -> list[str]:

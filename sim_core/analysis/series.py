@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -330,8 +331,11 @@ def expect_named(
         try:
             expect_known("metric", [name], known, key)
         except UserError as error:
-            if name in stored or "(" in name:
+            advice = FORMS if name in stored or "(" in name else ""
+            if not advice and re.search(r"[*/+]| - ", name):
+                advice = f"To compute it for each run, name an outcome: 'outcomes.NAME={name}'"
+            if advice:
                 raise ConfigurationError(
-                    error, code=error.code, subjects=error.subjects, advice=FORMS
+                    error, code=error.code, subjects=error.subjects, advice=advice
                 ) from error
             raise

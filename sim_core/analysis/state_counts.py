@@ -24,6 +24,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.text.messages import similar_names
 
 if TYPE_CHECKING:  # comparing a table must not need its libraries
     from quorumlab.sim_core.runs.series import Series
@@ -52,9 +53,23 @@ def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
     return names - count_names(runs)
 
 
-def with_all_states(runs: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return the runs, each with the states of all runs for the variables that it has counted."""
+def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
+    """Return the names that count a state which no agent has had. One that is nearly a state is a mistake."""
+    every, known = _all_states(runs), count_names(runs)
+    pairs = ((name, *name.rpartition(".")[::2]) for name in names if name not in known)
+    return [
+        name
+        for name, variable, state in pairs
+        if variable in every and not similar_names(state, every[variable], likeness=0.8)
+    ]
+
+
+def with_all_states(runs: Sequence[RunRecord], unseen: Iterable[str] = ()) -> list[RunRecord]:
+    """Return the runs, each with the states of all runs, and the `unseen` counts, for its variables."""
     every = _all_states(runs)
+    for name in unseen:
+        variable, _, state = name.rpartition(".")
+        every[variable].append(state)
     found = list(runs)
     columns = MetricColumns()
     for place, run in enumerate(found if every else ()):

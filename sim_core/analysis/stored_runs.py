@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.designs import shared_seed_doubt
 from quorumlab.sim_core.analysis.measurements import resources_behind
 from quorumlab.sim_core.analysis.metric_columns import MetricColumns, as_dict
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import PointOrigin, RunRecord
 from quorumlab.sim_core.analysis.state_counts import with_all_states
 from quorumlab.sim_core.analysis.units import UNITS, Scales, Units, common_units, converted
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
@@ -194,6 +194,7 @@ class _RecordMaker:
                 dict(self._values[row.point]),
                 _settings_of(self._experiment, row.point),
                 {key: part for key, part in row.config.items() if key != DRAWN},
+                _origin_of(self._experiment, row.point),
             )
         return self._points[row.point]
 
@@ -237,6 +238,7 @@ class _RecordMaker:
             model_seed=self._seeded.received_seed(point.settings, row.seed, row.replicate),
             seed_is_given=self._has_given_seeds,
             is_deterministic=self._is_deterministic,
+            origin=point.origin,
         )
 
 
@@ -248,6 +250,12 @@ class _OfPoint(NamedTuple):
     """All settings of the experiment, as they hold at this point."""
     without_draw: dict[str, Any]
     """The configuration of its runs."""
+    origin: PointOrigin
+
+
+def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
+    stored = experiment.points[point] if point < len(experiment.points) else {}
+    return PointOrigin(*(tuple(stored.get(name, ())) for name in PointOrigin._fields))
 
 
 def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:

@@ -150,6 +150,9 @@ class ComparisonConfig(Frozen):
     """How long a scheduled study may spend on timing your model after its code has changed. 0 turns
     the timing off. With null, the timing may take as long as that night's runs took, or a minute if
     that is longer."""
+    where: Added[dict[str, Any]] = Field({}, max_length=50)
+    """Limits the answer and the figures to the points with these values, as in {loss: 0.5, rule:
+    [gossip, flood]}. All points are still simulated, stored and published."""
 
 
 class UntilConfig(Frozen):

@@ -351,6 +351,13 @@ class ExperimentConfig(ModelSettings):
         return {} if OUTCOMES in self.settings.model_fields else definitions_in(self.outcomes)
 
     @property
+    def can_be_sliced(self) -> bool:
+        """Whether the study's own answer can be about some of its points."""
+        until = self.experiment.until
+        chooses_points = self.optimise.factors or self.calibrate.factors or (until and until.best)
+        return not chooses_points and self.design.kind not in ("morris", "saltelli")
+
+    @property
     def has_bands(self) -> bool:
         """Whether curves show the spread of the runs."""
         return self.uncertainty.is_set if self.output.bands is None else self.output.bands

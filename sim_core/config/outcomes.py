@@ -43,7 +43,7 @@ def _with_free_names(outcomes: dict[str, str]) -> dict[str, str]:
     later = list(outcomes)
     for name, text in outcomes.items():
         later.remove(name)
-        if not name.strip() or name in COLUMNS or name in RESOURCES:
+        if not name.strip() or name in {*COLUMNS, *RESOURCES, "seed", "model_seed"}:
             raise ValueError(f"the tables of results use the name {name!r}. Choose another")
         for operand in parse_formula(Definition.of(text).formula).operands:
             if operand in later and Definition.of(outcomes[operand]).formula != operand:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.answer import MAX_FINDINGS, Answer, Statement
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.further import on_inputs
+from quorumlab.sim_core.analysis.comparison.statements import of_tornados, stated
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable, Row
@@ -21,8 +22,11 @@ def findings_of_inputs(report: Report) -> Findings:
     nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
     texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
     answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
+    if report.tornados:
+        swings = of_tornados(report.of_outcomes.tornados[:MAX_FINDINGS])
+        answer = Answer("Which factor matters?", (*swings, *map(stated, on_inputs(report))), ())
     return Findings(
-        answer_of(report) if report.tornados else answer,
+        answer,
         tables=tables,
         short_tables=tables,
         documents={SENSITIVITY: {key: document[key] for key in ("tornados", "uncertainty")}},

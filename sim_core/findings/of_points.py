@@ -38,7 +38,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.interventions import change_steps
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, records_where
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.findings.findings import Findings, Section
 from quorumlab.sim_core.findings.point_tables import (
@@ -49,6 +49,7 @@ from quorumlab.sim_core.findings.point_tables import (
 )
 from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.escaping import for_file
 
 if TYPE_CHECKING:  # they need `quorumlab[all]`
@@ -87,12 +88,25 @@ def compared(
         )
 
         records, intervals = with_stored_outcomes(ledger, records), ()
+    if question.where:  # after the choice of outcomes, so that all slices have the same
+        records, intervals = records_where(records, question.where), ()
+        labels = list(dict.fromkeys(record.label for record in records))
     report = compare(records, labels, question)
     if question.with_bands:
         from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas
 
         report = replace(report, bands=with_bands(report.of_outcomes, ledger, records, time).bands)
-    return findings_of_points(labels, records, report, time, intervals)
+    return of_slice(findings_of_points(labels, records, report, time, intervals), question.where)
+
+
+def of_slice(found: Findings, where: Where) -> Findings:
+    """Return findings whose heading says which slice they are about."""
+    if not where:
+        return found
+    heading = found.answer.heading
+    start = heading.removesuffix("?")
+    heading = f"{start}, where {in_words(where)}{heading[len(start) :]}"
+    return replace(found, answer=replace(found.answer, heading=heading))
 
 
 def findings_of_points(

@@ -16,7 +16,9 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     some,
 )
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
+from quorumlab.sim_core.analysis.comparison.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_PANELS, Response, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.joining import conditions_of_block
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 
@@ -30,6 +32,8 @@ def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> 
     first, layout = sweep.lead, sweep.layout
     if not layout.is_grid:
         return _over_each_factor(sweep, first)
+    if len(layout.factors) > 2 and not layout.is_one_block:
+        return _along_lines(sweep, first)
     table = _curve(sweep, intervals) if len(layout.factors) == 1 else _map(sweep, first)
     if any(PARTLY in cell for row in table.rows for cell in row.cells):
         return table._replace(title=f"{table.title} ({PARTLY} some values are missing)")
@@ -136,6 +140,37 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
         over = f", and{over}"
     title = f"{name}{over}, with a column for each {across.name}"
     return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)
+
+
+def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
+    """Return a row for each block of each factor, with the means at its two ends."""
+    curves = [
+        (curve, block)
+        for axis in sweep.axes(first)
+        for block in first.blocks
+        if axis in block.axes
+        if (curve := block.surface.curve(axis, np.ones(len(block.surface.codes), dtype=bool)))
+    ]
+    means = [(curve.means.values * block.surface.scale).tolist() for curve, block in curves]
+    every = [value for own in means for value in own]
+    form = number_format(every)
+    rows = []
+    for (curve, block), values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
+        others = [
+            other.surface.codes
+            for other in first.blocks
+            if curve.axis in other.axes
+            if other is not block
+        ]
+        conditions = conditions_of_block(block, others, curve.axis) if others else []
+        where = " and ".join(condition_in_words(sweep.layout, each) for each in conditions)
+        line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
+        ends = [f"{values[k]:z{form}} at {curve.factor.text(curve.levels[k])}" for k in (0, -1)]
+        name = f"{curve.factor.name}, where {where}" if where else curve.factor.name
+        rows.append(Row(name, [ends[0], line[:BAR], ends[1]]))
+    some_only = f" (the first {len(rows)} of {len(curves)})" if len(rows) < len(curves) else ""
+    title = f"Means of {first.column.words} along each factor{some_only}"
+    return ReportTable(title, ("factor", "from", "", "to"), rows)
 
 
 def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:

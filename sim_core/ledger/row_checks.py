@@ -145,7 +145,7 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
         ConfigurationError: a plug-in that it names is not installed, or cannot be used.
     """
     location = f"experiment {experiment.name}"
-    points = [Point(label=p["label"], settings=p["settings"]) for p in experiment.points]
+    points = list(map(Point.from_stored, experiment.points))
     if not points:
         raise damaged(location, "points", "the list is empty")
     if stored_model(model := str(experiment.config.get("model", FIRST_MODEL))) is ABSENT:

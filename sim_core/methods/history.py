@@ -16,9 +16,10 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.runs.slices import Where
 
-OF_EVERY_POINT = ("label", "settings", "values")
-"""The fields of every stored point. Any further fields of the first point are the method's memory."""
+OF_EVERY_POINT = (*Point.model_fields, "values")
+"""The fields that every stored point may have. Any further fields of the first point are the method's memory."""
 
 
 @dataclass(frozen=True)
@@ -70,7 +71,7 @@ class History:
     @cached_property
     def points(self) -> list[Point]:
         """The points in their order."""
-        return [Point(label=p["label"], settings=p["settings"]) for p in self.experiment.points]
+        return list(map(Point.from_stored, self.experiment.points))
 
     @cached_property
     def results(self) -> ExperimentResults:
@@ -100,6 +101,14 @@ class History:
     def with_outcomes(self) -> History:
         """Return the history for an answer, in which each metric has the outcomes that suit it."""
         return History(self.ledger, self.experiment, self.results.with_outcomes())
+
+    def within(self, where: Where) -> History:
+        """Return the history of the points in a slice. See `ExperimentResults.within`."""
+        if not where:
+            return self
+        results = self.results.within(where)
+        stored = self.experiment.model_dump() | {"points": results.point_descriptions}
+        return History(self.ledger, Experiment(**stored), results)
 
     def records_of(self, replicates: range) -> list[RunRecord]:
         """Return the runs of some replicates, without reading the others."""

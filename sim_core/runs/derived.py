@@ -16,6 +16,14 @@ from functools import lru_cache
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.arithmetic import FormulaError
+from quorumlab.sim_core.runs.formulas import (
+    START,
+    calculated,
+    calculation_in,
+    interpolations,
+    with_interpolations,
+)
 from quorumlab.sim_core.schema import copied
 
 Values = dict[str, Any]
@@ -68,22 +76,37 @@ def with_derived(settings: Values, changed: Iterable[str]) -> Values:
 
 
 def _resolve(known: Values, texts: Mapping[str, str]) -> None:
-    """Repeat until nothing changes, since a text can depend on others."""
+    """Resolve each text after those that it reads, so that no formula meets an outdated value.
+
+    Only a value says which key `${a.${b}}` reads, so this is repeated until nothing changes.
+    """
     found: Values = {}
     for _ in texts:
-        before, found = found, {key: _value_of(key, text, known) for key, text in texts.items()}
-        if repr(found) == repr(before):  # 1 is not 1.0 within a text
+        before = repr(found)  # 1 is not 1.0 within a text
+        for key in _in_order(tuple(texts.items())):
+            try:
+                found[key] = _value_of(key, texts[key], known)
+            except FormulaError as error:
+                raise ConfigurationError(str(error), key=key) from error
+            if found[key] is not ABSENT:
+                _put(known, key, copied(found[key]))
+        if repr(found) == before:
             break
-        for key, value in found.items():
-            if value is not ABSENT:
-                _put(known, key, copied(value))
     for key in (key for key, value in found.items() if value is ABSENT):
         inner = (_target(key, *each) for each in PLAIN.findall(texts[key]))
         values = ", ".join(f"{name}={part_at(known, name)}" for name in inner)
         raise ConfigurationError(f"{texts[key]} has no value for {values}. Add one", key=key)
 
 
+@lru_cache(maxsize=256)
+def _in_order(texts: tuple[tuple[str, str], ...]) -> list[str]:
+    """Return the keys, each after those that it follows. A key has more followers than any of them."""
+    return sorted(dict(texts), key=lambda key: -len(_following(texts, frozenset([key]))))
+
+
 def _value_of(key: str, text: str, known: Values) -> Any:
+    if START.search(text):
+        return _with_formulas(key, text, known)
     for _ in range(text.count("${")):
         if not (found := PLAIN.search(text)):
             return ABSENT
@@ -94,24 +117,46 @@ def _value_of(key: str, text: str, known: Values) -> Any:
     return text
 
 
+def _with_formulas(key: str, text: str, known: Values) -> Any:
+    """Return the value of a text that has a `${calc:...}` at some depth."""
+    results = {}
+    for each in interpolations(text):
+        calculation = calculation_in(each)
+        if calculation is None:
+            name = _value_of(key, each[2:-1], known)
+            results[each] = name if name is ABSENT else _value_of(key, f"${{{name}}}", known)
+            continue
+        values = [_value_of(key, reference, known) for reference in calculation.references]
+        is_known = all(value is not ABSENT for value in values)
+        results[each] = calculated(calculation.formula, *values) if is_known else ABSENT
+    if any(value is ABSENT for value in results.values()):
+        return ABSENT
+    return (
+        results[text] if text in results else with_interpolations(text, lambda x: str(results[x]))
+    )
+
+
 def is_plain(text: str) -> bool:
-    """Return whether a text only refers to keys. Resolvers are code, which only Hydra calls.
+    """Return whether a text only refers to keys and computes. Resolvers are code, which only Hydra calls.
 
     >>> is_plain("data/${files.${city}}.csv"), is_plain("${oc.select:city,Bern}")
     (True, False)
     """
-    while PLAIN.search(text):
-        text = PLAIN.sub("key", text)
-    return "${" not in text
+    for each in interpolations(text):
+        inside = each[2:-1]
+        own = with_interpolations(inside, lambda _: "key")
+        if not (is_plain(inside) and (START.match(each) or PLAIN.fullmatch(f"${{{own}}}"))):
+            return False
+    return "${" not in with_interpolations(text, lambda _: "")
 
 
-def only_following(interpolations: Mapping[str, Any], keys: Collection[str]) -> Values:
+def only_following(kept: Mapping[str, Any], keys: Collection[str]) -> Values:
     """Return what settings must keep of their `interpolations`, if only these keys are still to be set."""
-    others = {k: text for k, text in interpolations.get("texts", {}).items() if k not in keys}
+    others = {k: text for k, text in kept.get("texts", {}).items() if k not in keys}
     if not (texts := following(others, keys)):
         return {}
     used = set(texts).union(*(sources_in(*each) for each in texts.items()))
-    context = {key: value for key, value in interpolations["context"].items() if key in used}
+    context = {key: value for key, value in kept["context"].items() if key in used}
     return {"texts": texts, "context": context}
 
 

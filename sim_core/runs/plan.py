@@ -30,6 +30,7 @@ gives an unnamed experiment its name, and shows whether a name is used again for
 from __future__ import annotations
 
 import math
+import operator
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Any
@@ -53,10 +54,15 @@ from quorumlab.sim_core.runs.planned_runs import KeyText, PlannedRuns, PointRuns
 from quorumlab.sim_core.runs.planned_runs import PlannedRun as PlannedRun
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.slices import NO_SLICES, selected, settings_of_point
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known, listed
 
 MAX_LABEL = 100
+STEPS_ARE_NO_FACTOR = (
+    "simulation.steps cannot be a factor: a short run is the beginning of a long one, and each step's "
+    "figures are in steps.parquet. For a result at an earlier step, use an outcome such as outcomes.early=ill[10]"
+)
 
 
 def _as_label(text: str) -> str:
@@ -75,6 +81,15 @@ class Point(Frozen):
     """Short name for tables and plots."""
     settings: dict[str, Any] = Field(default_factory=dict)
     """Complete top-level sections that replace those of the base."""
+    parts: tuple[str, ...] = Field((), exclude_if=operator.not_)
+    """The parts that have this point, if its study has parts."""
+    derived: tuple[str, ...] = Field((), exclude_if=operator.not_)
+    """The keys whose values are interpolations. They follow other settings, and so are no factors."""
+
+    @classmethod
+    def from_stored(cls, stored: Mapping[str, Any]) -> Point:
+        """Return a point of an experiment in the ledger, which has further fields."""
+        return cls(**{key: stored[key] for key in cls.model_fields if key in stored})
 
 
 @dataclass(frozen=True)
@@ -160,6 +175,7 @@ def plan_runs(
                 f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
+    _check_slice(config, points, configs)
     rule = dict(rule or dump_for_key(section, include={"until", "replicates", "seeds"}))
     if section.seeds:
         _check_own_seeds(config, configs, section.seeds)
@@ -188,6 +204,26 @@ def plan_runs(
         runs=_planned_runs(config, configs, labels, counts, draws or (), first),
         points=tuple(points),
     )
+
+
+def _check_slice(
+    config: ExperimentConfig, points: Sequence[Point], configs: Sequence[ModelSettings]
+) -> None:
+    where, key = config.comparison.where, "comparison.where"
+    if not where:
+        return
+    if not config.can_be_sliced:
+        raise ConfigurationError(f"{NO_SLICES}. Leave it out", key=key)
+    settings = {
+        point.label: settings_of_point(own.model_dump(mode="json"), point.parts)
+        for point, own in zip(points, configs, strict=True)
+    }
+    labels = selected(settings, where, key)
+    baseline = config.comparison.baseline
+    if baseline is not None and current_label(baseline, labels) not in labels:
+        raise ConfigurationError(
+            f"the baseline {baseline} is not in this slice. Choose one of {listed(labels)}", key=key
+        )
 
 
 def _planned_runs(
@@ -232,7 +268,9 @@ def _planned_runs(
 
 
 def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
-    """Say why two points have the same runs, if they differ in their resources."""
+    """Say why two points have the same runs, if they differ in their steps or resources."""
+    if one.simulation.steps != other.simulation.steps:
+        return f" apart from their steps. {STEPS_ARE_NO_FACTOR}"
     if getattr(one, "resources", None) == getattr(other, "resources", None):
         return ""
     return (

@@ -92,6 +92,11 @@ def _is_sections(part: Any) -> bool:
     return isinstance(part, list) and bool(part) and all(isinstance(p, Mapping) for p in part)
 
 
+def plain_name(key: str) -> str:
+    """Return a setting's name as a factor. A parameter called `kind` is stored under its section's key."""
+    return "kind" if key == "parameters" else key.removeprefix("parameters.")
+
+
 def flatten(value: Mapping[str, Any], prefix: str = "") -> dict[str, Scalar]:
     """Flatten settings to dotted keys. `kind` becomes the group's value, and lists become JSON.
 

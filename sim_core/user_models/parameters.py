@@ -21,6 +21,7 @@ from functools import reduce
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.formulas import FOR_ARITHMETIC, is_arithmetic
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 from quorumlab.sim_core.user_models.binding import Binding
@@ -187,6 +188,13 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
                 "For the number, write .inf in a YAML file, and inf without quotes in an override"
             )
             warnings.append(Doubt("text-for-number", text, (key,), advice))
+        elif is_text and type(default) in (int, float) and value != "None":
+            text = f"{{subject}} is the string {value!r}, but its default is a number"
+            warnings.append(
+                Doubt(
+                    "text-for-number", text, (key,), FOR_ARITHMETIC if is_arithmetic(value) else ""
+                )
+            )
         if is_text and name in owner.get("callables", ()) and name not in settings.classes:
             text = f"{key} is the text {{subject}}, but its default is a function or class."
             advice = _by_name(name, value, owner) if owner is signature else ""

@@ -181,6 +181,19 @@ class Schedule:
             if is_new:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
+    def take_back(self, specs: Sequence[RunSpec]) -> None:
+        """Let runs wait that a worker has returned. They get their old places, before later replicates."""
+        points = {spec.point: self._point_of(spec) for spec in specs}
+        later = {label: point.units for label, point in points.items()}
+        for point in points.values():
+            point.units = deque()
+        self.add(specs)
+        for label, point in points.items():
+            point.n_taken = max(0, point.n_taken - len(point.units))
+            point.units += later[label]
+            if point.units:
+                heapq.heappush(self._ranks[point.kind], (point.rank, label))
+
     def _start(self, waves: list[list[RunSpec]]) -> None:
         """Let the first wave wait for a worker, and the others for its last run."""
         first, *later = waves
@@ -315,6 +328,9 @@ class Schedule:
         if not point or not point.units or point.step_seconds is None:
             return []
         if point.run_seconds >= LONG_SECONDS or point.kind != kind:
+            return []
+        first = self._first(kind)
+        if first is not None and not first[1].n_taken:  # the first replicates go before it
             return []
         self._unchecked = None
         if point.later:

@@ -33,6 +33,7 @@ from quorumlab.sim_core.metrics.expressions import MISSING, parse_expression, pa
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.slices import PART
 from quorumlab.sim_core.text.escaping import mlflow_keys
 
 OWN = "parameters."
@@ -63,6 +64,7 @@ def settings_of(runs: Mapping[int, RunRecord]) -> dict[int, Settings]:
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
         | dict.fromkeys(run.drawn or (), "drawn")
         | ({"seed": "given"} if run.seed_is_given else {})
+        | ({PART: run.origin.part} if run.origin.parts else {})
         for index, run in runs.items()
     }
     keys = mlflow_keys(key for each in values.values() for key in each)

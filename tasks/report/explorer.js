@@ -16,7 +16,7 @@
       (_, k) => view.kind === "scatter" || [view.x, view.color, ...view.panels].includes(k),
     );
     const parts = {
-      x: x.x, bin: x.bin, effect: x.effect, across: x.across,
+      x: x.x, bin: x.bin, effect: x.effect, across: x.across, group: x.group, is_on_line: x.is_on_line,
       color: colour.color, dash: colour.dash, down: colour.down, offset: colour.offset,
       axis: metric.axis, scale: metric.scale, ticks: metric.ticks, format: metric.format,
       runs_opacity: metric.runs_opacity, mean_opacity: metric.mean_opacity,
@@ -24,7 +24,9 @@
       tooltip: [...used.map((factor) => factor.tooltip), ...metric.tooltip],
       is_labelled: x.is_small && colour.is_small && !panels.length ? "isValid(datum.mean)" : "false",
     };
-    const others = page.factors.filter((f) => !used.includes(f)).map((f) => f.name).join(", ");
+    if (view.kind === "curves") parts.keys.push(x.group);
+    const hidden = view.kind === "map" ? page.factors : x.partners.map((k) => page.factors[k]);
+    const others = hidden.filter((f) => !used.includes(f)).map((f) => f.name).join(", ");
     const note = others ? `mean over ${others}` : metric.notes[view.kind];
     const kind = view.kind === "curves" ? x.curves : view.kind;
     const text = kind === "map" ? metric.map_title : metric.title;
@@ -97,7 +99,7 @@
     role.parentElement.hidden = page.factors.length < Math.max(2, place) || role.length < 2;
   });
   mapChoice.checked = usual.kind === "map";
-  mapChoice.parentElement.hidden = !page.is_grid || page.factors.length < 2;
+  mapChoice.parentElement.hidden = !page.has_map || page.factors.length < 2;
   form.hidden = false;
   form.addEventListener("change", (event) => update(event.target));
   update(null);

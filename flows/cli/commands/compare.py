@@ -16,6 +16,7 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.analysis.records import records_where
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
 from quorumlab.sim_core.analysis.run_warnings import run_doubts
 from quorumlab.sim_core.config.design import TradeOffConfig
@@ -26,6 +27,7 @@ from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.meanings import Definition, directed, merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
@@ -52,6 +54,7 @@ def compare_experiments(
     group: str | None = None,
     html_file: Path | None = None,
     opening: str = "",
+    where: Where | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison with a baseline, and return the report and its metadata.
 
@@ -114,10 +117,22 @@ def compare_experiments(
     notes = expect_one_version(origins, runs, across_versions=across_versions, changes=changes)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")
+    for outcome, definition in outcomes.items():
+        if any(c.named_outcomes.get(outcome, definition) != definition for c in configs.values()):
+            notes.append(
+                f"the experiments define {outcome} differently. Here it is {definition.formula} in all, "
+                "with the first one's direction"
+            )
     expect_named(ledger, records, asked)
     if settings.baseline and len(names) > 1:
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
     own = Question.of(configs[names[0]])
+    shown = records_where(records, where or own.where)
+    labels_shown = (
+        list(dict.fromkeys(run.label for run in shown)) if shown is not records else labels
+    )
+    if where and settings.baseline not in labels_shown:
+        settings = settings.model_copy(update={"baseline": None})
     question = replace(
         own if len(names) == 1 else replace(own, race=None, one_at_a_time=(), with_effects=False),
         with_bands=own.with_bands if bands is None else bands,
@@ -128,7 +143,10 @@ def compare_experiments(
         is_deterministic=deterministic or settings.deterministic,
         percentiles=tuple(percentiles) or settings.percentiles,
         tradeoff=tradeoff or (None if metrics else settings.tradeoff),
+        where=where or own.where,
     )
+    if where:
+        question = replace(question, race=None)
     if len({str(config.uncertainty.identity()) for config in configs.values()}) > 1:
         question = replace(question, over_draws=False)
         notes.append("the experiments differ in their uncertain inputs, so their means are tested")
@@ -140,8 +158,8 @@ def compare_experiments(
         page = compared(ledger, labels, records, question, configs[names[0]].output.time)
     report, title = page.comparison, ", ".join(names)
     assert report is not None
-    notes += [*_notes(records, report), *of_tables]
-    doubts = run_doubts(records, is_exact=question.is_deterministic)
+    notes += [*_notes(shown, report), *of_tables]
+    doubts = run_doubts(shown, is_exact=question.is_deterministic)
     page = replace(page, warnings=doubts, footnotes=notes)
     if opening:
         console.print(opening, style="dim", markup=False)
@@ -151,7 +169,7 @@ def compare_experiments(
         from quorumlab.tasks.report.page import ReportData, write_report
 
         pictures = render(page.charts(partial(steps_in_parts, ledger)))
-        write_report(ReportData(title, origins, labels, records, page), pictures, html_file)
+        write_report(ReportData(title, origins, labels_shown, shown, page), pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}
 

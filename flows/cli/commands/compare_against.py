@@ -25,6 +25,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.slices import Where, in_words
 from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.history.changes import changes_since, has_design
 from quorumlab.tasks.report.origin import origin_of
@@ -43,6 +44,7 @@ def compare_against(
     deterministic: bool = False,
     group: str | None = None,
     html_file: Path | None = None,
+    where: Where | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print what has changed, and return the report and its metadata. The new settings count.
 
@@ -59,7 +61,7 @@ def compare_against(
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)
     results, own = (
-        collect_results(ledger, new, metrics=metrics),
+        collect_results(ledger, new, metrics=metrics).within(where or {}),
         Question.of(readable_config(experiments[1])),
     )
     question = replace(
@@ -85,6 +87,8 @@ def compare_against(
         changes.findings,
         run_doubts(results.records, is_exact=question.is_deterministic),
     )
+    if where:
+        notes.append(f"This is about the points where {in_words(where)}.")
     answer = replace(found.answer, notes=(*found.answer.notes, *notes))
     found = replace(found, answer=answer, warnings=doubts if answer.statements else ())
     show_findings(found, console, has_heading=True)

@@ -14,7 +14,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.flow_run_names import experiment_called
 from quorumlab.sim_core.ledger.store import Ledger
 
-OF_PAIRS = ("metrics", "alpha", "smallest_effect", "deterministic", "group", "html_file")
+OF_PAIRS = ("metrics", "alpha", "smallest_effect", "deterministic", "group", "html_file", "where")
 OF_ONE_BASELINE = {
     "baseline": "--baseline",
     "percentiles": "--percentile",

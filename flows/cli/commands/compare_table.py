@@ -15,11 +15,14 @@ from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.records import records_where
 from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.in_detail import in_detail
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.findings.of_points import findings_of_points, of_slice
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.runs.slices import Where
 from quorumlab.sim_core.tables.layouts import SEEDS, named
 from quorumlab.sim_core.tables.request import ROW, Request
 from quorumlab.sim_core.tables.runs import TableResults, results_of_table
@@ -44,6 +47,7 @@ def compare_table(
     percentiles: Sequence[float] = (),
     tradeoff: TradeOffConfig | None = None,
     html_file: Path | None = None,
+    where: Where | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print the comparison of a table's points, and return the report and its metadata.
 
@@ -59,6 +63,7 @@ def compare_table(
     request = replace(request, metrics=tuple(directed(asked)), command=command)
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
+    table = _within(table, where) if where else table
     source = f"{sources[0]} and {len(sources) - 1} more" if len(sources) > 1 else sources[0]
     with_commas = {label.replace(".", ","): label for label in table.labels}
     with_commas |= {
@@ -93,11 +98,23 @@ def compare_table(
         console.print(for_terminal(note))
     doubts = [Doubt("table", text) for text in report.warnings]
     found = replace(findings_of_points(table.labels, table.runs, report), warnings=doubts)
+    found = of_slice(found, where or {})
     show_findings(in_detail(found), console, source)
     if html_file is not None:
         _write_page(source, table, found, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
     return report, {"source": source, "notes": notes + warnings}
+
+
+def _within(table: TableResults, where: Where) -> TableResults:
+    try:
+        return replace(table, runs=list(records_where(table.runs, where)))
+    except ConfigurationError as error:
+        if not error.code.endswith("-factor"):
+            raise
+        raise ConfigurationError(
+            error, advice="If that is another column of the table, add it to --point"
+        ) from error
 
 
 def _write_page(

@@ -91,7 +91,15 @@ def _without_result(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
 def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:
     n_runs = len(plan.runs)
     yield Note("experiment", plan.name)
-    yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
+    parts = list(dict.fromkeys(name for point in plan.points for name in point.parts))
+    n_points = len(plan.labels)
+    yield Note(
+        "points",
+        f"{n_points} in {len(parts)} parts" if parts[1:] else f"{n_points}: {listed(plan.labels)}",
+    )
+    for part in parts:
+        own = [point.label for point in plan.points if part in point.parts]
+        yield Note("part", f"{part} has {len(own):,}: {listed(own)}")
     yield from narrator_of(config).plan_notes(n_runs)
     yield from (Note("table", text) for text in config.readings)
     for key, factor in config.uncertainty.factors.items():

@@ -105,4 +105,4 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
     if "simulation" not in point.settings:
         return point
     longer = {"simulation": point.settings["simulation"] | {"steps": steps}}
-    return Point(label=point.label, settings=point.settings | longer)
+    return point.model_copy(update={"settings": point.settings | longer})

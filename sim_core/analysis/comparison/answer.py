@@ -7,7 +7,7 @@ kinds of answer:
 - A single point gets the mean of each outcome.
 - A sweep gets a sentence on how each outcome depends on the factors (`sweep_answer.py`).
 - Otherwise the rankings come first, and then the clearest differences from the baseline. Only a
-  tornado or a trade-off with prices, which the user has asked for, goes before the rankings.
+  trade-off with prices, which the user has asked for, goes before the rankings.
 
 What gets no sentence is counted, so that silence never passes for "no difference". For example, with
 eleven findings and a limit of eight, the eight with the smallest p-values get a sentence, and "and 3
@@ -38,6 +38,7 @@ from quorumlab.sim_core.analysis.comparison.statements import (
     Answer,
     Statement,
     of_ranking,
+    of_tornados,
     of_tradeoff,
     on_last_values,
     said_once,
@@ -76,8 +77,10 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
         notes = *(tuple(on_ranges(report)) or (legend,)), *on_last_values(report)
         return Answer(f"{report.baseline}{step}", (*means, *further), notes)
     if report.is_sweep and report.sweep is not None:
-        return answer_of_sweep(report, report.sweep, further)
-    rest = () if report.tornados else report.beside_rankings.comparisons
+        # No effect of a factor says how it moves the difference between two scenarios.
+        of_scenarios = [each for each in report.tornados if each.subject != each.metric]
+        return answer_of_sweep(report, report.sweep, [*of_tornados(of_scenarios[:limit]), *further])
+    rest = report.beside_rankings.comparisons
     told = [c for c in rest if _is_told(c)]
     findings = most_significant(told, limit)
     # An uncertain comparison may get a sentence with its chances, but it has found no difference.
@@ -85,10 +88,10 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     leading, more = _leading_rankings(report)
     tradeoff = of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
-    statements = [stated(Claim(each.sentence), each.cautions) for each in report.tornados[:limit]]
+    statements = of_tornados(report.tornados[:limit])
     statements += tradeoff if is_priced else []
     statements += [*map(of_ranking, leading), *more, *([] if is_priced else tradeoff)]
-    statements += [] if report.tornados else _other_metrics(report, differences)
+    statements += _other_metrics(report, differences)
     sweep = report.sweep
     if sweep is not None and len(sweep.layout.factors) > 1:
         ranked = [r for r in sweep.responses if r.metric in [*report.best][:1] and r.shown]
@@ -101,7 +104,6 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     statements += _without_finding(rest, has_rankings=bool(leading), is_part=is_part)
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
-    heading = "Which factor matters?" if report.tornados else heading
     return Answer(
         heading, tuple(said_once(statements)), tuple(_notes(report, rest)), _legend(report, rest)
     )
@@ -273,6 +275,6 @@ def few_runs(report: Report) -> str:
     judged = (c for c in report.comparisons if c.found.p is not None or c.is_fact)
     judged = (c for c in judged if c.metric not in report.batched)
     sizes = [min(c.found.n, c.found.n_baseline) for c in judged if c.found.test not in EXACT]
-    if report.is_exact or report.tornados or not sizes or min(sizes) > FEW_RUNS:
+    if report.is_exact or not sizes or min(sizes) > FEW_RUNS:
         return ""
     return f"Rare outcomes may not show yet: {unseen_outcome(min(sizes), report.alpha)}."

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import pairwise
 from operator import ne
@@ -14,7 +14,8 @@ from typing import Any
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_registry import point_names
-from quorumlab.sim_core.runs.point_values import differing_settings
+from quorumlab.sim_core.runs.derived import is_within
+from quorumlab.sim_core.runs.point_values import differing_settings, plain_name
 
 TYPED_DIGITS = 6
 
@@ -27,6 +28,10 @@ class PointResult:
     values: Mapping[str, Any]
     """Settings that differ between points, by configuration key."""
     intervals: Mapping[str, Interval]
+    parts: tuple[str, ...] = ()
+    """The parts of the study that have this point."""
+    derived: tuple[str, ...] = ()
+    """The keys whose values are interpolations."""
 
 
 def point_results(
@@ -36,7 +41,23 @@ def point_results(
 ) -> list[PointResult]:
     """Return each point with its distinguishing settings and its means, which may be given."""
     values = _differing_settings(labels, records)
-    return list(map(PointResult, labels, values, intervals or point_intervals(records, labels)))
+    origins = {record.label: record.origin for record in records}
+    means = intervals or point_intervals(records, labels)
+    return [
+        PointResult(label, own, found, *origins.get(label, ()))
+        for label, own, found in zip(labels, values, means, strict=True)
+    ]
+
+
+def without_derived(points: Sequence[PointResult]) -> Sequence[PointResult]:
+    """Return the points without the settings that are interpolations in all of them."""
+    derived = set.intersection(*(set(point.derived) for point in points)) if points else set()
+    if not derived:
+        return points
+    return [
+        replace(point, values={k: v for k, v in point.values.items() if not is_within(k, derived)})
+        for point in points
+    ]
 
 
 def _differing_settings(
@@ -118,20 +139,17 @@ def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
     """Return a factor for each setting that varies."""
     keys = dict.fromkeys(key for point in points for key in point.values)
     factors = [
-        Factor(_name_of(key), tuple(point.values.get(key) for point in points)) for key in keys
+        Factor(plain_name(key), tuple(point.values.get(key) for point in points)) for key in keys
     ]
     return [factor for factor in factors if len(factor.levels) > 1]
 
 
-def _name_of(key: str) -> str:
-    """Return a factor's name. A parameter called `kind` is stored under the key of its section."""
-    return "kind" if key == "parameters" else key.removeprefix("parameters.")
-
-
-def factors_of(points: Sequence[PointResult]) -> list[Factor]:
+def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> list[Factor]:
     """Return the factors that vary, except those that another factor determines.
 
-    For example, `policy.limit` is dropped if each kind of policy has its own limit.
+    For example, `policy.limit` is dropped if each kind of policy has its own limit. With
+    `keeps_groups`, a setting stays if it divides the values of a number into groups. Two grids with
+    different ranges do that, and their points must not be taken for one curve.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
@@ -139,7 +157,10 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     """
     kept = varying_factors(points)
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
-        if any(other is not factor and _follows(factor, other) for other in kept):
+        others = [other for other in kept if other is not factor]
+        if keeps_groups:
+            others = [o for o in others if not o.is_number or len(o.levels) == len(factor.levels)]
+        if any(_follows(factor, other) for other in others):
             kept = [other for other in kept if other is not factor]
     return kept
 

@@ -40,6 +40,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.outcomes import Outcome
+from quorumlab.sim_core.runs.slices import Where
 
 ALPHA = 0.05
 """Default family-wise error rate."""
@@ -80,6 +81,8 @@ class Question:
     with_effects: bool = True
     with_verdicts: bool = True
     """Without verdicts, no point is compared with the baseline, and only the first metric is ranked."""
+    where: Where = field(default_factory=dict)
+    """The slice that the question is about. Callers of `compare` select its runs (`records_where`)."""
 
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
@@ -98,6 +101,7 @@ class Question:
             one_at_a_time=tuple(design.factors) if isinstance(design, OneAtATimeDesign) else (),
             is_sampled=isinstance(design, SampledDesign),
             with_bands=config.has_bands,
+            where=settings.where,
         )
 
     @property

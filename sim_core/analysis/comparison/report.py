@@ -187,7 +187,7 @@ def _sweep(
     question: Question,
 ) -> Sweep | None:
     """Analyse the effects on the compared metrics, and on those beyond the limit of tables."""
-    if not question.with_effects or question.one_at_a_time or question.n_folds:
+    if not question.with_effects or question.n_folds:
         return None
     layout = layout_of(points, is_sampled=question.is_sampled)
     if layout is None:
@@ -214,7 +214,8 @@ def _is_sweep(layout: Layout, question: Question) -> bool:
     """Return whether the user asks how results depend on values, and not how named points compare."""
     if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
         return False
-    return question.is_table or not (layout.has_own_names and question.with_verdicts)
+    is_swept = question.is_table or bool(question.one_at_a_time)
+    return is_swept or not (layout.has_own_names and question.with_verdicts)
 
 
 def _with_own_chance(found: Uncertainty, question: Question) -> Uncertainty:

@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.comparison.claims import (
 )
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 
@@ -91,6 +92,11 @@ def stated(
 def of_tradeoff(found: TradeOff) -> list[Statement]:
     """Return the statements of a trade-off. Only the first one has its cautions."""
     return [stated(claim, () if n else found.cautions) for n, claim in enumerate(found.claims)]
+
+
+def of_tornados(tornados: Iterable[Tornado]) -> list[Statement]:
+    """Return a statement on the widest swing of each tornado."""
+    return [stated(Claim(each.sentence), each.cautions) for each in tornados]
 
 
 def of_ranking(ranking: Ranking) -> Statement:

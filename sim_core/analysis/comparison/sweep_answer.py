@@ -69,6 +69,7 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
             statements, is_ranked = [*statements, of_ranking(ranking)], True
     untold = [each for each in sweep.responses if all(each is not other for other in told)]
     statements += map(Statement, sentences.on_the_rest(sweep, untold))
+    statements += map(Statement, sentences.on_lone_points(sweep))
     statements += _read_too_late(each.column for each in untold if not each.has_finding)
     statements += map(of_ranking, () if is_ranked else report.rankings[:1])
     statements += of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
@@ -117,6 +118,13 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
     first = sweep.lead
     column, sizes = first.column, sorted(map(len, first.column.finite.values()))
     yield from sentences.on_fit(first)
+    layout = sweep.layout
+    if layout.is_grid and not layout.is_complete:
+        yield "Each claim compares only points that differ in that factor alone."
+        pairs = zip(layout.factors, layout.blocks, strict=True)
+        unknown = [factor.name for factor, blocks in pairs if not blocks]
+        if unknown:
+            yield f"To learn the effect of {some(unknown)}, add a point that differs from another in nothing else."
     if any(response.unconfirmed for response in sweep.responses):
         if sizes[-1] <= FEW_SEEDS:
             yield "So few replicates can confirm little. Run five or more."

@@ -11,7 +11,7 @@ import altair as alt
 
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES, Sweep
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import group_codes
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import group_codes
 from quorumlab.sim_core.findings.charts.outcomes import outcomes_chart
 from quorumlab.sim_core.findings.charts.points import evenly
 from quorumlab.sim_core.findings.charts.view_parts import colours_of, texts_of
@@ -61,7 +61,7 @@ def named_chart(views: Views, name: str) -> alt.TopLevelMixin:
     """Return a chart such as `over_wait`, `map_wait` or `factors_wait`."""
     kind, metric = name.split("_", 1)
     if kind == "factors":
-        return views.scatters(metric)
+        return views.each_factor(metric)
     return views.chart(views.usual(metric)._replace(kind="map" if kind == "map" else "curves"))
 
 

@@ -111,7 +111,7 @@ def sections(
         return [name for name in dict.fromkeys(behind) if name is not None]
 
     def courses() -> Iterator[Section]:
-        has_factors = not (report and (report.tornados or report.uncertainty))
+        has_factors = not (report and report.uncertainty)
         yield (
             "Factors",
             factor_charts(views, of_metrics, sweep) if has_factors else {},

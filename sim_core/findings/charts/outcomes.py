@@ -83,7 +83,7 @@ def outcomes_chart(views: Views, sweep: Sweep) -> alt.TopLevelMixin:
 def _note(views: Views, view: View, sweep: Sweep) -> str:
     """Return what the marks of all panels mean."""
     used = (view.x, view.color, *view.panels)
-    others = [factor.name for k, factor in enumerate(sweep.layout.factors) if k not in used]
+    others = [sweep.layout.factors[k].name for k in views.partners_of(view.x) if k not in used]
     parts = [views.parts_of(response.metric) for response in sweep.shown]
     note = f"means over {some(others)}" if others else "means"
     if view.kind == "curves":

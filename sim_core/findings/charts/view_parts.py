@@ -3,7 +3,8 @@
 Fields have fixed names, and users' texts are only ever data or titles. For the factor k, `f{k}` is
 its value, `t{k}` that as text, `p{k}` the title of its panel, `c{k}` its place among the values, and
 `b{k}` the middle of its bin. For scattered points, `e{k}` is the metric's mean in that bin, without
-the effects of other factors.
+the effects of other factors. `g{k}` numbers the groups of points that a curve over that factor may
+average (`lines.balanced_groups`).
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ _MEANS = {
 _ALONG = {"x": "$x", "color": "$color"}
 _BESIDE = _ALONG | {"xOffset": "$offset"}
 _CELL = {"x": "$across", "y": "$down"}
-_PLANNED = {"filter": "datum.label != ''"}
+_ON_LINES = {"filter": "$is_on_line"}
+_GROUP = {"field": "$group", "type": "nominal"}
 _LOST = {"filter": "datum.lost > 0"}
 _CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
 _AT_FOOT = _CROSS | {"y": "height", "dy": -4, "color": INK}
@@ -60,21 +62,21 @@ _ENDS = [{"op": op, "field": "mean", "as": op} for op in ("min", "max")]
 _ON_LIGHT = {"test": "datum.mean > 0.45 * datum.min + 0.55 * datum.max", "value": "black"}
 TEMPLATES: dict[str, Spec] = {
     "curves": {
-        "transform": [],
+        "transform": [_ON_LINES],
         "layer": [
-            _layer({"type": "area", "opacity": 0.15}, _PLANNED, _MEANS, {"filter": "datum.cells == 1"}, **_ALONG, y=_up("low"), y2={"field": "high"}),
+            _layer({"type": "area", "opacity": 0.15}, _MEANS, {"filter": "datum.cells == 1"}, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_GROUP),
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
-            _layer({"type": "line", "opacity": "$mean_opacity"}, _PLANNED, _MEANS, **_ALONG, y=_up("mean"), strokeDash="$dash"),
+            _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
             _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEANS, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
             _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
         ],
     },
     # Texts have no order, so no line joins them.
     "dots": {
-        "transform": [],
+        "transform": [_ON_LINES],
         "layer": [
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
-            _layer({"type": "rule"}, _PLANNED, _MEANS, {"filter": "datum.cells == 1"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
+            _layer({"type": "rule"}, _MEANS, {"filter": "datum.cells == 1"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
             _layer({"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}, _MEANS, **_BESIDE, y=_up("mean"), tooltip="$tooltip"),
             _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
         ],
@@ -184,6 +186,8 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
         "keys": [f"{kind}{k}" for kind in "ftpc"],
         "tooltip": in_tooltip(f"t{k}", factor.name),
         "x": x,
+        "group": f"g{k}",
+        "is_on_line": f"isValid(datum.g{k})",
         "curves": "curves" if factor.is_number else "dots",
         "effect": "mean" if is_grid else f"e{k}",
         "bin": x | {"field": f"b{k}"},

@@ -10,7 +10,8 @@ number of factors. So a chart is put together from parts:
 
 A `View` says which factor has which role, and `Views.specification` fills the gaps accordingly. For
 example, `View("wait", "curves", x=0, color=1)` draws `wait` over the first factor, with a line for
-each value of the second. Vega-Lite averages over any other factors.
+each value of the second. Vega-Lite averages over any other factors, but only among lines that have the
+same values of the first. Other lines are drawn apart, and the lines of other factors not at all.
 
 `Views.for_page` gives all parts to the report, where `explorer.js` fills the gaps in the same way.
 If you change `specification`, change that script too. A browser test checks that both join the parts
@@ -23,7 +24,6 @@ import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cached_property
-from itertools import product
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
@@ -35,6 +35,7 @@ from altair.utils.schemapi import debug_mode
 from quorumlab.sim_core.analysis.comparison.formatting import number_format, plain
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups, varying_axes
 from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
@@ -83,20 +84,31 @@ class Views:
         self._responses = {each.metric: each for each in every}
         self.metrics = list(self._responses) or meanings_of(runs).told(metric_names(runs))
         self._factors = [
-            factor_parts(f, k, is_grid=layout.is_grid) for k, f in enumerate(layout.factors)
+            factor_parts(f, k, is_grid=layout.is_grid) | {"partners": self.partners_of(k)}
+            for k, f in enumerate(layout.factors)
         ]
         self._metrics: dict[str, Spec] = {}
+
+    def partners_of(self, axis: int) -> list[int]:
+        """Return the other factors that vary among the lines of a factor."""
+        blocks = self.layout.blocks[axis] if self.layout.is_grid else []
+        codes = self.layout.codes[np.concatenate(blocks)] if blocks else self.layout.codes
+        return [other for other in varying_axes(codes) if other != axis]
 
     def usual(self, metric: str, axes: Sequence[int] = ()) -> View:
         """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
         x, *others = axes or self._axes(metric)
         if not self.layout.is_grid:
             return View(metric, "scatter", x)
+        others = [axis for axis in others if axis in self._factors[x]["partners"]]
         sizes, panels = [len(factor.levels) for factor in self.layout.factors], list[int]()
         for axis in (axis for axis in others[1:] if self._factors[axis]["panel"]):
             if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_PANELS:
                 panels.append(axis)
-        kind = "map" if others and sizes[others[0]] > MAX_CURVES else "curves"
+        has_map = (
+            len(sizes) == 2 or self.layout.is_complete
+        )  # or a cell would be an unbalanced mean
+        kind = "map" if has_map and others and sizes[others[0]] > MAX_CURVES else "curves"
         return View(metric, kind, x, next(iter(others), None), tuple(panels))
 
     def chosen(
@@ -111,7 +123,8 @@ class Views:
         expect_known("metric", [metric], metric_names(self._runs))
         names = [name.removeprefix("parameters.") for name in (x, color, *facet) if name]
         if not names:
-            return self.chart(self.usual(metric)) if self.layout.is_grid else self.scatters(metric)
+            is_one = self.layout.is_grid and self.layout.has_all_lines(self._axes(metric)[0])
+            return self.chart(self.usual(metric)) if is_one else self.each_factor(metric)
         expect_known("factor", names, [factor.name for factor in self.layout.factors])
         axes = list(map(self.layout.axis, names))
         free = [] if x else [k for k in self._axes(metric) if k not in axes][:1]
@@ -133,7 +146,38 @@ class Views:
             return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
         return layered(spec | {"data": table})
 
-    def scatters(self, metric: str) -> alt.TopLevelMixin:
+    def each_factor(self, metric: str) -> alt.TopLevelMixin:
+        """Return a panel for each of the strongest factors: its curves, or else a dot for each point."""
+        if not self.layout.is_grid or self.layout.is_complete:
+            return self._scatters(metric)
+        axes = self._axes(metric)
+        views = [
+            self.usual(metric, [k, *(other for other in axes if other != k)])
+            for k in axes
+            if self.layout.blocks[k]
+        ]
+        specs = [
+            self.specification(view._replace(kind="curves", panels=()))
+            for view in views[:MAX_SCATTERS]
+        ]
+        notes = [spec.pop("title")["subtitle"][0].rpartition("; runs per")[0] for spec in specs]
+        parts = self.parts_of(metric)
+        if len(set(notes)) > 1:
+            for spec, note in zip(specs, notes, strict=True):
+                spec["title"] = {"text": "", "subtitle": note}
+            notes = ["points that differ in one factor"]
+        title = {"text": parts["map_title"], "subtitle": [f"{notes[0]}; {parts['size']}"]}
+        panels = [layered(spec | {"width": 220, "height": 180}) for spec in specs]
+        scales = {"y": "shared", "color": "independent", "strokeDash": "independent"}
+        return alt.ConcatChart(
+            data=self.table(metric),
+            concat=panels,
+            columns=3,
+            title=title,
+            resolve={"scale": scales},
+        )
+
+    def _scatters(self, metric: str) -> alt.TopLevelMixin:
         """Return a panel for each of the strongest factors, with a dot for each point."""
         axes = self._axes(metric)[:MAX_SCATTERS]
         shown = self._responses[metric].shown if metric in self._responses else []
@@ -164,7 +208,7 @@ class Views:
         used = self._factors if view.kind == "scatter" else used
         is_labelled = x["is_small"] and colour["is_small"] and not panels
         parts = {
-            **{name: x[name] for name in ("x", "bin", "effect", "across")},
+            **{name: x[name] for name in ("x", "bin", "effect", "across", "group", "is_on_line")},
             **{name: colour.get(name) for name in ("color", "dash", "down", "offset")},
             **{name: metric[name] for name in OF_METRIC},
             "tooltip": [*(factor["tooltip"] for factor in used), *metric["tooltip"]],
@@ -172,7 +216,10 @@ class Views:
             **changes,
             "keys": [*(key for factor in used for key in factor["keys"]), *changes.get("keys", ())],
         }
-        others = ", ".join(factor["name"] for factor in self._factors if factor not in used)
+        if view.kind == "curves":
+            parts["keys"].append(x["group"])
+        hidden = self._factors if view.kind == "map" else [self._factors[k] for k in x["partners"]]
+        others = ", ".join(factor["name"] for factor in hidden if factor not in used)
         note = f"mean over {others}" if others else metric["notes"][view.kind]
         kind = x["curves"] if view.kind == "curves" else view.kind
         template = _filled(view_parts.TEMPLATES[kind], parts)
@@ -205,6 +252,7 @@ class Views:
             "sizes": view_parts.SIZES,
             "no_colour": view_parts.NO_COLOUR,
             "is_grid": self.layout.is_grid,
+            "has_map": self.layout.is_grid and (len(self._factors) == 2 or self.layout.is_complete),
             "factors": self._factors,
             "cells": self._columns(MAX_DOTS),
             "metrics": [
@@ -234,13 +282,11 @@ class Views:
 
     @cached_property
     def _cells(self) -> dict[str, list[Any]]:
-        """The columns of the factors. The holes of a grid have rows too, so that they are seen."""
+        """The columns of the factors."""
         layout = self.layout
-        rows = list(map(tuple, layout.codes.tolist()))
-        if layout.n_holes:
-            rows += sorted({*product(*(range(len(f.levels)) for f in layout.factors))} - {*rows})
-        columns: dict[str, list[Any]] = {"label": [*layout.labels, *[""] * layout.n_holes]}
-        for k, (factor, codes) in enumerate(zip(layout.factors, np.array(rows).T, strict=True)):
+        columns: dict[str, list[Any]] = {"label": list(layout.labels)}
+        for k, (factor, codes) in enumerate(zip(layout.factors, layout.codes.T, strict=True)):
+            columns[f"g{k}"] = self._groups(k)
             texts = texts_of(factor)
             values = [*map(float, factor.levels)] if view_parts.has_axis(factor) else texts
             bins = codes if layout.is_grid else bins_of(factor, codes)
@@ -254,6 +300,18 @@ class Views:
             )
         return columns
 
+    def _groups(self, axis: int) -> list[int | None]:
+        """Return the curve of each cell over a factor, or None for a cell on the lines of other factors.
+
+        A cell on no line at all is a dot by itself. So is every cell if the factor has no lines.
+        """
+        layout = self.layout
+        if not layout.is_grid:
+            return [0] * len(layout.labels)
+        groups = balanced_groups(layout.codes, axis).tolist()
+        alone = set(layout.cells_on_no_line if layout.blocks[axis] else range(len(groups)))
+        return [g if g >= 0 else -1 - n if n in alone else None for n, g in enumerate(groups)]
+
     def parts_of(self, name: str) -> Spec:
         """Return what a chart needs of a metric: its titles, its axis and its columns."""
         if name not in self._metrics:
@@ -266,7 +324,7 @@ class Views:
         values = values_of([run for run in self._runs if run.state == "finished"], name)
         table = mean_table(values, label, ["label"]).set_index("label").reindex(labels)
         lost = Counter(run.label for run in self._runs if run.state != "finished")
-        lost.update([*values.loc[values["value"].isna(), "label"], ""])
+        lost.update(values.loc[values["value"].isna(), "label"])
         sizes, notes, dots = table["n"].fillna(0).astype(int), NOTES | {"panel": ""}, {}
         is_split = name in self._responses and self._responses[name].groups is not None
         if is_split or sizes.max() < 2:

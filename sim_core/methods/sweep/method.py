@@ -20,6 +20,7 @@ from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep, Sec
 from quorumlab.sim_core.findings.of_points import (
     compared,
     findings_of_points,
+    of_slice,
 )
 from quorumlab.sim_core.findings.point_tables import main_means
 from quorumlab.sim_core.methods.base import Method, Traits
@@ -60,9 +61,15 @@ class SweepMethod(Method):
 
     def conclude(self, so_far: History) -> Findings:
         """Say how the results depend on the factors, or how named points compare."""
-        question = self._question(so_far)
-        if self._has_outcomes:
-            so_far = so_far.with_outcomes()
+        where = self.config.comparison.where
+        question = self._question(so_far.within(where))
+        whole = so_far.with_outcomes() if self._has_outcomes else so_far
+        # The outcomes of all points go to MLflow and to the table of means.
+        outcomes = whole.results if whole.results.meanings.outcomes else None
+        found = self._concluded(whole.within(where), question and replace(question, where={}))
+        return of_slice(replace(found, outcomes=outcomes), where)
+
+    def _concluded(self, so_far: History, question: Question | None) -> Findings:
         config, results, found = self.config, so_far.results, self._of_points(so_far, question)
         report = found.comparison
         found = replace(
@@ -74,7 +81,6 @@ class SweepMethod(Method):
                 *on_uncertain_inputs(so_far, config),
             ],
             documents={COMPARISON: None},
-            outcomes=results if results.meanings.outcomes else None,
             next_steps=list(self._next_steps(so_far, report)),
         )
         if report is not None:

@@ -1,7 +1,12 @@
 """An oracle for what a sweep claims. It draws a surface with a known formula, adds noise, and checks
 every claim of the answer against the formula. As a program, it prints the share of false answers.
 
-python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show]
+python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show] [--parts]
+
+With `--parts`, only some points of the surface are run: a union of grids, a grid with control points, sweeps
+around a base, or a grid with gaps. Only those points count. A claim must hold on each line that has all the
+values of its region, and no shorter line may contradict it. An answer has *missed* a factor if it is silent on a line that changes by ten times
+the noise.
 
 The checks share no code with the analysis. They look at *lines*: the true values along one factor,
 with all others fixed. A claim that does not say "on average" must hold on every line of its region.
@@ -10,7 +15,8 @@ A deviation counts from a tenth of the line's change on (`SLACK`), whatever the 
 
 import sys
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import compress
 
 import numpy as np
 
@@ -45,25 +51,41 @@ class Surface:
     truth: np.ndarray
     """An axis for each factor, in the order of `levels`."""
     runs: list
+    is_run: np.ndarray
+    noise: np.ndarray
+    """The standard deviation of a run at each point."""
 
-    def lines(self, factor, where=()):
+    def lines(self, factor, where=(), of=None):
         """Return `[lines, levels]` of the truth. `where` pairs factors with their allowed values."""
-        values = self.truth
+        is_run = self._lines(self.is_run, factor, where)
+        values = self._lines(self.truth if of is None else of, factor, where)
+        return values[is_run.sum(axis=1) > 1]
+
+    def _lines(self, values, factor, where):
         for name, allowed in where:
             places = [self.levels[name].index(level) for level in allowed]
             values = np.take(values, places, axis=[*self.levels].index(name))
         values = np.moveaxis(values, [*self.levels].index(factor), -1)
         return values.reshape(-1, values.shape[-1])
 
+    def along(self, factor, where):
+        """Return the surface with only those values of a factor that some of its lines have."""
+        places = np.flatnonzero(self.lines(factor, where, of=self.is_run).any(axis=0))
+        axis = [*self.levels].index(factor)
+        arrays = {n: getattr(self, n).take(places, axis) for n in ("truth", "is_run", "noise")}
+        levels = self.levels | {factor: [self.levels[factor][place] for place in places]}
+        return replace(self, levels=levels, **arrays)
+
     def judged(self, values):
         """Values that span powers of ten count by their ratios."""
-        is_wide = self.truth.min() > 0 and self.truth.max() > 100 * self.truth.min()
+        run = self.truth[self.is_run]
+        is_wide = run.min() > 0 and run.max() > 100 * run.min()
         return np.log(values) if is_wide else values
 
 
-def draw(seed):
+def draw(seed, *, has_parts=False):
     rng = np.random.default_rng(seed)
-    n_factors = int(rng.integers(1, 4))
+    n_factors = int(rng.integers(2 if has_parts else 1, 4))
     family = str(rng.choice(ONE_FACTOR if n_factors == 1 else FAMILIES))
     sizes = [rng.integers(4, 10), rng.integers(2, 7), rng.integers(2, 4)][:n_factors]
     if family == "ridge":
@@ -85,8 +107,35 @@ def draw(seed):
     def model(k, **point):
         return float(values[(k, *(levels[name].index(point[name]) for name in names))])
 
-    runs = runs_of(model, grid(**levels), replicates, shares_seeds=shares_seeds)
-    return Surface(family, levels, truth, runs)
+    is_run = _some_points(rng, truth.shape) if has_parts else np.ones(truth.shape, dtype=bool)
+    points = list(compress(grid(**levels), is_run.ravel()))
+    runs = runs_of(model, points, replicates, shares_seeds=shares_seeds)
+    size = sd * (truth / 2 if is_relative else np.full(truth.shape, np.ptp(truth) or 1.0))
+    return Surface(family, levels, truth, runs, is_run, size)
+
+
+def _some_points(rng, shape):
+    def some_levels(n):
+        size = rng.integers(1, n + 1)
+        start = rng.integers(n - size + 1)
+        return range(start, start + size) if rng.random() < 0.7 else rng.choice(n, size, False)
+
+    is_run = np.zeros(shape, dtype=bool)
+    design = rng.choice(["union", "union", "control", "around a base", "gaps"])
+    if design == "union":
+        while is_run.sum() < 8:
+            for _ in range(rng.integers(2, 4)):
+                is_run[np.ix_(*map(some_levels, shape))] = True
+    elif design == "control":
+        is_run[tuple(slice(n - 1) for n in shape)] = True
+        is_run[tuple(n - 1 for n in shape)] = True
+    elif design == "around a base":
+        base = [rng.integers(n) for n in shape]
+        for axis in range(len(shape)):
+            is_run[(*base[:axis], slice(None), *base[axis + 1 :])] = True
+    else:
+        is_run = rng.random(shape) < 0.85
+    return is_run
 
 
 def _levels(rng, n, *, can_be_text):
@@ -136,29 +185,47 @@ def _formula(rng, family, units):
 def faults(surface):
     """Return the kinds of false claim in the answer, the number of its claims, and its text."""
     report = report_of(surface.runs)
+    if report.sweep is None:
+        return ["missed"] if _strong_factors(surface) else [], [], "no layout"
     (response,) = report.sweep.responses
     found = description_of(report.sweep, response)
     claims = [claim for own in found.claims.values() for claim in own]
     false = [fault for claim in claims for fault in _faults_of(surface, claim)]
     if found.extreme is not None:
         sign = 1 if found.extreme.shape == "peaks" else -1
+        point = surface.runs[0].config["parameters"] | found.extreme.settings
         scores = sign * surface.judged(surface.truth)
-        place = tuple(
-            own.index(found.extreme.settings[name]) for name, own in surface.levels.items()
-        )
-        if scores.max() - scores[place] > SLACK * np.ptp(scores):
+        place = tuple(own.index(point[name]) for name, own in surface.levels.items())
+        if scores[surface.is_run].max() - scores[place] > SLACK * np.ptp(scores[surface.is_run]):
             false.append("best point")
     for effect in response.effects:
         if (
             len(effect.factors) == 1
             and effect.is_zero
-            and np.ptp(surface.lines(*effect.factors), axis=1).any()
+            and np.ptp(surface.along(*effect.factors, ()).lines(*effect.factors), axis=1).any()
         ):
             false.append("no effect")
         is_told = effect.is_shown and len(effect.factors) == 2 and not found.explains(effect)
         if is_told and not _interact(surface, *effect.factors):
             false.append("interaction")
-    return false, claims, " ".join(answer_of(report).texts)
+    text = " ".join(answer_of(report).texts)
+    told = {name for effect in (*response.shown, *response.unconfirmed) for name in effect.factors}
+    if _strong_factors(surface) - told:
+        false.append("missed")
+    return false, claims, text
+
+
+def _strong_factors(surface):
+    """Return the factors with a line on which the points that were run differ by ten times the noise."""
+    found = set()
+    for name in surface.levels:
+        arrays = (
+            surface.lines(name, of=own) for own in (surface.truth, surface.noise, surface.is_run)
+        )
+        for line, noise, is_run in zip(*arrays, strict=True):
+            if np.ptp(line[is_run]) >= 10 * noise[is_run].max():
+                found.add(name)
+    return found
 
 
 def _interact(surface, first, second):
@@ -169,25 +236,25 @@ def _interact(surface, first, second):
 
 
 def _faults_of(surface, claim):
+    everywhere, surface = surface, surface.along(claim.factor, claim.where)
     levels = surface.levels[claim.factor]
     if isinstance(claim, MovingTurn):
         sign = 1 if claim.shape == "peaks" else -1
         for value, best in (claim.first, claim.last):
-            lines = sign * surface.judged(surface.lines(claim.factor, [(claim.partner, [value])]))
+            lines = sign * surface.judged(_at(surface, claim, claim.partner, value))
             if not all(_is_best(line, levels.index(best)) for line in lines):
                 yield "moving turn"
         return
-    lines = surface.lines(claim.factor, claim.where)
+    lines = _whole_lines(surface, claim.factor, claim.where)
     judged = surface.judged(lines)
     if claim.is_average:
         judged = judged.mean(axis=0, keepdims=True)
-    if not all(_has_shape(line, claim, levels) for line in judged):
+    is_shaped = all(_has_shape(line, claim, levels) for line in judged)
+    if not is_shaped or (not claim.is_average and _is_contradicted(surface, claim, levels)):
         yield "shape"
     if claim.is_only_there:
-        every = np.ptp(surface.judged(surface.lines(claim.factor)), axis=1)
-        if (every > FLAT_LINE * every.max()).sum() > (
-            np.ptp(surface.judged(lines), axis=1) > FLAT_LINE * every.max()
-        ).sum():
+        every, own = (_changes(everywhere, claim.factor, where) for where in ((), claim.where))
+        if (every > FLAT_LINE * every.max()).sum() > (own > FLAT_LINE * every.max()).sum():
             yield "only"
     changing = lines[np.ptp(lines, axis=1) > FLAT_LINE * np.ptp(lines, axis=1).max()]
     for stretch in claim.stretches:
@@ -200,7 +267,8 @@ def _faults_of(surface, claim):
             yield "threshold"
     if (most := claim.strongest) is not None:
         allowed = dict(claim.where).get(most.factor, surface.levels[most.factor])
-        sizes = {x: np.ptp(_at(surface, claim, most.factor, x).mean(axis=0)) for x in allowed}
+        slices = {x: _at(surface, claim, most.factor, x) for x in allowed}
+        sizes = {x: np.ptp(own.mean(axis=0)) for x, own in slices.items() if len(own)}
         if (
             sizes[most.level] < (1 - 2 * SLACK) * max(sizes.values())
             or np.ptp([*sizes.values()]) < 1e-9
@@ -209,7 +277,38 @@ def _faults_of(surface, claim):
 
 
 def _at(surface, claim, factor, level):
-    return surface.lines(claim.factor, (dict(claim.where) | {factor: [level]}).items())
+    return _whole_lines(surface, claim.factor, (dict(claim.where) | {factor: [level]}).items())
+
+
+def _whole_lines(surface, factor, where):
+    """Return the lines that were run at all values. Without any, a claim must hold where nothing was run."""
+    lines = surface.lines(factor, where)
+    is_whole = surface.lines(factor, where, of=surface.is_run).all(axis=1)
+    return lines[is_whole] if is_whole.any() else lines
+
+
+def _as_run(surface, factor, where):
+    """Return the lines with NaN at the points that were not run."""
+    is_run = surface.lines(factor, where, of=surface.is_run)
+    return np.where(is_run, surface.judged(surface.lines(factor, where)), np.nan)
+
+
+def _changes(surface, factor, where):
+    lines = _as_run(surface, factor, where)
+    return np.nanmax(lines, axis=1) - np.nanmin(lines, axis=1)
+
+
+def _is_contradicted(surface, claim, levels):
+    """Return whether a line with only some of the values goes the other way, or is best elsewhere."""
+    lines = _as_run(surface, claim.factor, claim.where)
+    lines = lines[np.isnan(lines).any(axis=1)] * (-1 if claim.shape in ("falls", "dips") else 1)
+    change = _changes(surface, claim.factor, claim.where).max()
+    if claim.shape in ("rises", "falls"):
+        setbacks = np.fmax.accumulate(lines, axis=1) - lines
+        return bool((setbacks > (OVERALL if claim.is_overall else SLACK) * change).any())
+    if claim.turn is None:
+        return False
+    return bool((lines - lines[:, [levels.index(claim.turn)]] > SLACK * change).any())
 
 
 def _is_best(line, place):
@@ -238,13 +337,13 @@ def _has_stretch(line, stretch, levels):
     return abs(whole) > 1e-9 and (part[-1] - part[0]) / whole >= 0.5 - SLACK / 2
 
 
-def rates(n_surfaces, first_seed=0, *, show=False):
+def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False):
     """Return how many answers have a false claim, and counts of what was claimed."""
     counts = Counter()
     for seed in range(first_seed, first_seed + n_surfaces):
-        surface = draw(seed)
+        surface = draw(seed, has_parts=has_parts)
         false, claims, text = faults(surface)
-        counts["false answers"] += bool(false)
+        counts["false answers"] += bool(set(false) - {"missed"})
         counts.update(f"false: {kind}" for kind in set(false))
         counts["with an effect"] += bool(np.ptp(surface.truth))
         counts["with a claim"] += bool(claims)
@@ -271,6 +370,6 @@ def rates(n_surfaces, first_seed=0, *, show=False):
 
 if __name__ == "__main__":
     n, *first = (int(word) for word in sys.argv[1:] if word.isdigit())
-    found = rates(n, *first, show="--show" in sys.argv)
+    found = rates(n, *first, show="--show" in sys.argv, has_parts="--parts" in sys.argv)
     print(*(f"{name}: {count}" for name, count in sorted(found.items())), sep="\n")
     print(f"{found['false answers'] / n:.1%} of {n} answers have a false claim")

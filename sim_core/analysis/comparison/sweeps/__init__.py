@@ -11,25 +11,26 @@ Terms
 
 - A *level* is a value of a factor. A *level code* is its place among the factor's levels, from 0,
   as in a categorical of pandas. `codes` always means level codes here.
-- A *cell* is a combination of levels that has a point. Points form a *grid* if they fill enough of
-  all combinations, and a combination without a point is a *hole*. Other points are *scattered*.
+- A *cell* is a combination of levels that has a point. A *line* is the cells that differ in one factor
+  alone, and a *block* is the lines of a factor that can be compared (`lines`). Points form a *grid* if
+  most of them lie on lines, so a union of grids counts too. Other points are *scattered*.
 - An *effect* belongs to one factor, or to a pair of factors that *interact*. It is *shown* if it is
   a finding. The factors that a factor interacts with are its *partners*.
 - A `Response` holds the effects on one outcome, and a `Sweep` all responses (`effect`).
 - A *curve* is the means over one factor. A *slice* is the curve at fixed levels of some other
-  factors, and a *line* is the curve at fixed levels of all of them.
+  factors.
 
 The order of events
 -------------------
 
 1. `layout` finds the factors, and decides whether the points are a grid or scattered.
-2. `analysis.sweep_of` has each outcome tested: by `grid`, with the weights of `contrasts` and the
+2. `analysis.sweep_of` has each outcome tested: block by block by `grid`, with the weights of `contrasts` and the
    noise of `estimates`, or else by `scattered`. `two_groups` looks for runs that split in two.
 3. `analysis` adjusts the p-values of all effects as one family, and withdraws the shapes of those
    that fail.
 4. When a sentence on a grid is needed, `slices` decides what may be claimed. It asks `shapes`
    whether a curve rises or peaks, `thresholds` where it changes, and `curve_checks` whether each
-   slice agrees. The claims are values (`curve_claims`).
+   slice agrees. The claims are values (`curve_claims`), and `joining` says in which block each holds.
 5. `clauses` words the claims, and `sentences` joins them. `../sweep_answer.py` chooses among those.
 
 For example, `dose` has the levels 0 to 5, and helps only if `treated` is true. Step 2 finds that the

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from importlib.util import find_spec
+from itertools import islice
 
 import numpy as np
 
@@ -22,8 +23,13 @@ from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import EQUAL_OUTCOMES, holm_with_priority
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import FactorEffect, Response, Sweep
-from quorumlab.sim_core.analysis.comparison.sweeps.grid import Grid
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
+    Block,
+    FactorEffect,
+    Response,
+    Sweep,
+)
+from quorumlab.sim_core.analysis.comparison.sweeps.grid import Grid, summary_of
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
 from quorumlab.sim_core.analysis.comparison.sweeps.scattered import scattered_effects
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import Shape
@@ -52,19 +58,22 @@ def sweep_of(
             responses.append(Response(column, tuple(_absent(layout, column)), float(runs[0])))
             continue
         surface = fit = None
+        blocks: list[Block] = []
+        effects: list[FactorEffect] = []
         if layout.is_grid:
-            effects, surface = grid.effects(column, _smallest(column, smallest))
+            blocks, surface = grid.blocks(column, _smallest(column, smallest))
         elif sum(response.fit is not None for response in responses) < MAX_REGRESSIONS:
             effects, fit = scattered_effects(layout, column)
         else:
             skipped += [column.metric] if column.outcome else []
             continue
-        effects = [_with_companions(layout, effect) for effect in effects]
         groups = two_groups(layout, column) if _may_have_groups(column) else None
         limit = horizon if column.metric == LENGTH and runs.max() == horizon > 1 else None
-        responses.append(Response(column, tuple(effects), None, groups, fit, surface, limit))
-    every = _adjusted(responses, columns[0].alpha)
-    responses = [replace(r, effects=tuple(next(every) for _ in r.effects)) for r in responses]
+        responses.append(
+            Response(column, tuple(effects), None, groups, fit, surface, limit, tuple(blocks))
+        )
+    adjusted = (_with_companions(layout, e) for e in _adjusted(responses, columns[0].alpha))
+    responses = [_with_next(layout, response, adjusted) for response in responses]
     told = [response for response in responses if response.column.outcome]
     told.sort(key=lambda response: response.constant is not None and not response.has_finding)
     told[1:] = map(_without_idle_groups, told[1:])
@@ -76,6 +85,19 @@ def sweep_of(
     ]
     further = tuple(response for response in responses if not response.column.outcome)
     return Sweep(layout, tuple(told), tuple(skipped), further)
+
+
+def _tests_of(response: Response) -> list[FactorEffect]:
+    return [*response.effects, *(effect for block in response.blocks for effect in block.effects)]
+
+
+def _with_next(layout: Layout, response: Response, effects: Iterator[FactorEffect]) -> Response:
+    """Return a response in which the next effects take the places of its `_tests_of`."""
+    if response.surface is None:
+        return replace(response, effects=tuple(islice(effects, len(response.effects))))
+    blocks = [replace(b, effects=tuple(islice(effects, len(b.effects)))) for b in response.blocks]
+    summary = summary_of(layout, response.metric, blocks)
+    return replace(response, effects=tuple(summary), blocks=tuple(blocks))
 
 
 def _may_have_groups(column: Column) -> bool:
@@ -135,8 +157,8 @@ def _adjusted(responses: Sequence[Response], alpha: float) -> Iterator[FactorEff
     and its factor is known to matter for another outcome. So a factor without any effect gains no
     finding.
     """
-    effects = [effect for response in responses for effect in response.effects]
-    places = [response.column.place for response in responses for _ in response.effects]
+    effects = [effect for response in responses for effect in _tests_of(response)]
+    places = [response.column.place for response in responses for _ in _tests_of(response)]
     adjusted = holm_with_priority([effect.p for effect in effects], places)
     every = list(zip(effects, places, adjusted, strict=True))
     known = {

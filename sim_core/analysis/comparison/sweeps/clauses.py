@@ -44,6 +44,8 @@ def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small:
         else _of_curve(layout, claim, is_small=is_small, is_brief=len(claims) > 1)
         for claim in claims
     )
+    if len({claim.shape for claim in claims}) == 1 and claims[0].shape in MONOTONE_SHAPES:
+        return ", and ".join([first, *others])
     return f"{first}, but {', and '.join(others)}" if others else first
 
 
@@ -57,7 +59,7 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     if claim.is_average and not claim.is_overall:  # "overall" says that too
         words += " on average"
     if claim.where:
-        conditions = " and ".join(_condition(layout, each) for each in claim.where)
+        conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
         # A claim that stands alone leaves the other slices open.
         where = "only where" if claim.is_only_there else "where" if is_brief else "at least where"
         words += f" {where} {conditions}"
@@ -112,7 +114,8 @@ def _without_direction(factor: Factor, *, has_waves: bool) -> str:
     return "goes up and down" if has_waves else "varies"
 
 
-def _condition(layout: Layout, condition: Condition) -> str:
+def condition_in_words(layout: Layout, condition: Condition) -> str:
+    """Return a condition such as `dose is 2 to 4`."""
     factor = _factor(layout, condition.factor)
     *others, last = map(factor.text, condition.levels)
     if not others:
@@ -135,8 +138,10 @@ def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
     factor, partner = _factor(layout, claim.factor), _factor(layout, claim.partner)
     (low, first), (high, last) = claim.first, claim.last
     side = "higher" if last > first else "lower"
+    conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
+    where = f"where {conditions} " if conditions else ""
     return (
-        f"{claim.shape} at a {side} {factor.name} as {partner.name} rises "
+        f"{claim.shape} at a {side} {factor.name} as {partner.name} rises {where}"
         f"(at {factor.text(first)} where {partner.name} is {partner.text(low)}, "
         f"and at {factor.text(last)} where it is {partner.text(high)})"
     )

@@ -19,7 +19,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.sweeps.estimates import averaging, contrasts
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes, group_codes
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.analysis.events import Values
 
 MAX_CONTRASTS, MAX_DENSE = 256, 256

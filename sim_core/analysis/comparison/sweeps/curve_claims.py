@@ -93,11 +93,12 @@ class MovingTurn:
     first: tuple[Any, Any]
     """The partner's lowest value, and the best value there."""
     last: tuple[Any, Any]
+    where: tuple[Condition, ...] = ()
 
     @property
     def partners(self) -> set[str]:
         """The other factors that it names."""
-        return {self.partner}
+        return {self.partner} | {condition.factor for condition in self.where}
 
     conditions = partners
 

@@ -105,6 +105,17 @@ class TwoGroups(NamedTuple):
 
 
 @dataclass(frozen=True)
+class Block:
+    """The effects on one metric within some lines that can be compared. See `lines.py`."""
+
+    axes: tuple[int, ...]
+    """The factors whose lines these are. All factors of a full grid share its only block."""
+    surface: Surface = field(repr=False)
+    effects: tuple[FactorEffect, ...]
+    """The effects of those factors, and then of their pairs with all factors that vary here."""
+
+
+@dataclass(frozen=True)
 class Response:
     """How one metric depends on the factors."""
 
@@ -116,9 +127,11 @@ class Response:
     fit: float | None = None
     """For scattered points: the cross-validated R² of the regression on their means."""
     surface: Surface | None = field(default=None, repr=False)
-    """For a grid: its means, from which claims are made when a sentence needs them."""
+    """For a grid: the means of all its cells."""
     limit: int | None = None
     """For the length of runs: the limit of steps, if any run has reached it."""
+    blocks: tuple[Block, ...] = field(default=(), repr=False)
+    """For a grid: what claims are made from when a sentence needs them. `effects` sums them up."""
 
     @property
     def metric(self) -> str:
@@ -276,14 +289,22 @@ class Sweep:
         """Return the name of the chart that shows one outcome best."""
         factors = self.layout.factors
         is_map = any(len(factors[k].levels) > MAX_CURVES for k in self.axes(response)[1:2])
-        kind = "factors" if not self.layout.is_grid else "map" if is_map else "over"
+        is_map = is_map and (len(factors) == 2 or self.layout.is_complete)
+        kind = "factors" if self.needs_a_panel_for_each_factor else "map" if is_map else "over"
         return f"{kind}_{response.metric}"
 
     @property
     def figure(self) -> str:
         """The name of the first figure."""
-        has_several = self.layout.is_grid and len(self.shown) > 1
+        has_several = not self.needs_a_panel_for_each_factor and len(self.shown) > 1
         return OUTCOMES if has_several else self.figure_of(self.lead)
+
+    @property
+    def needs_a_panel_for_each_factor(self) -> bool:
+        """Whether the curves over one factor would leave out the lines of another."""
+        return not (
+            self.layout.is_grid and self.layout.has_all_lines(self.axes(*self.responses)[0])
+        )
 
 
 def _is_rescaled(panel: Sequence[Response], earlier: Sequence[Sequence[Response]]) -> bool:

@@ -1,5 +1,7 @@
 """Test whether each factor of a grid, and each pair of factors, has an effect on one metric.
 
+Each block of lines (`lines.py`) is tested by itself. A full grid is one block.
+
 A `Term` (`contrasts.py`) gives weighted sums of the cells' means, which are all 0 if there is no
 effect. `_Tests` asks whether those sums exceed their noise. What counts as noise depends on the
 runs:
@@ -21,8 +23,11 @@ The p-values are not adjusted yet. `analysis.py` does that, and can still withdr
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import combinations
+from typing import NamedTuple
 
 import numpy as np
 
@@ -33,11 +38,18 @@ from quorumlab.sim_core.analysis.comparison.sweeps.contrasts import Term
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
     FEW_SEEDS,
     PLAIN,
+    Block,
     FactorEffect,
     Mean,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.estimates import Estimates, means_of, with_errors
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes, Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import (
+    Codes,
+    blocks_of,
+    group_codes,
+    varying_axes,
+)
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MAX_COMPARED,
     MONOTONE_SHAPES,
@@ -65,6 +77,16 @@ DOUBLED = 2.0
 FOR_LOGARITHMS = 0.2
 """The part of a factor's error rate that then goes to that test."""
 FEWEST_DIFFERENCES, SHORT = 3, 12
+SPARSE = 10
+"""Cells are not spread over all combinations of their levels if those are so many times as numerous."""
+
+
+class _Plan(NamedTuple):
+    """The cells of a block, the factors whose lines they are, and the terms to test."""
+
+    cells: Codes
+    axes: tuple[int, ...]
+    terms: list[Term]
 
 
 class Grid:
@@ -72,44 +94,93 @@ class Grid:
 
     def __init__(self, layout: Layout) -> None:
         self._layout = layout
-        self._terms: dict[bytes, list[Term]] = {}
+        self._plans: dict[bytes, list[_Plan]] = {}
 
-    def effects(self, column: Column, smallest: float | None) -> tuple[list[FactorEffect], Surface]:
-        """Return the effect of each factor and pair, and the means. Differences below `smallest` do not matter."""
+    def blocks(self, column: Column, smallest: float | None) -> tuple[list[Block], Surface]:
+        """Return the effects in each block, and all means. Differences below `smallest` do not matter."""
         layout = self._layout
         sizes = np.array([len(column.finite.get(label, ())) for label in layout.labels])
         has_replicates = 2 * (sizes > 1).sum() > (sizes > 0).sum()
         # If most cells have replicates, cells with a single run are left out, since their noise is
         # unknown. Otherwise, every cell with a value counts.
         cells = np.flatnonzero(sizes > has_replicates)
-        if cells.tobytes() not in self._terms:
-            ordered, axes = [f.is_number for f in layout.factors], range(len(layout.factors))
-            every = (*combinations(axes, 1), *combinations(axes, 2))
-            self._terms = {cells.tobytes(): [Term(layout.codes[cells], t, ordered) for t in every]}
-        tests = _Tests(layout, column, cells, smallest)
-        effects = list(map(tests.effect, self._terms[cells.tobytes()]))
-        return [self._with_stronger_first(each, effects) for each in effects], tests.surface
+        if cells.tobytes() not in self._plans:
+            self._plans = {cells.tobytes(): self._plans_of(cells)}
+        plans = self._plans[cells.tobytes()]
+        has_all = len({layout.labels[cell] for cell in cells}) == len(column.finite)
+        tests_of = partial(_Tests, layout, column, smallest=smallest, has_all=has_all)
+        whole = tests_of(cells)
+        on_lines = np.unique(np.concatenate([plan.cells for plan in plans] or [cells]))
+        squares = (whole if len(on_lines) == len(cells) else tests_of(on_lines)).squares
+        blocks = []
+        for plan in plans:
+            tests = whole if len(plan.cells) == len(cells) else tests_of(plan.cells)
+            effects = map(tests.effect, plan.terms)
+            # Shares of one total say which factor matters most, also across blocks.
+            scaled = (replace(e, share=e.share * tests.squares / squares) for e in effects)
+            blocks.append(Block(plan.axes, tests.surface, tuple(scaled)))
+        return blocks, whole.surface
 
-    def _with_stronger_first(
-        self, effect: FactorEffect, effects: list[FactorEffect]
-    ) -> FactorEffect:
-        """Order the factors of an interaction that is shown: numbers first, then by their own share."""
-        if not effect.is_shown:
-            return effect
-        factors = self._layout.factors
-        axes = sorted(
-            map(self._layout.axis, effect.factors),
-            key=lambda k: (not factors[k].is_number, -round(effects[k].share, 9)),
-        )
-        return replace(effect, factors=tuple(factors[k].name for k in axes))
+    def _plans_of(self, cells: Codes) -> list[_Plan]:
+        codes = self._layout.codes
+        ordered = [factor.is_number for factor in self._layout.factors]
+        axes_of: dict[tuple[int, ...], list[int]] = {}
+        for axis in range(len(ordered)):
+            for block in blocks_of(codes[cells], axis):
+                axes_of.setdefault(tuple(cells[block].tolist()), []).append(axis)
+        plans = []
+        for block_cells, axes in axes_of.items():
+            own = np.array(block_cells)
+            pairs = [p for p in combinations(varying_axes(codes[own]), 2) if {*p} & {*axes}]
+            terms = [Term(codes[own], each, ordered) for each in (*combinations(axes, 1), *pairs)]
+            plans.append(_Plan(own, tuple(axes), terms))
+        return plans
+
+
+def summary_of(layout: Layout, metric: str, blocks: Sequence[Block]) -> list[FactorEffect]:
+    """Return one effect for each factor and each pair: the clearest that any block has."""
+    found: dict[frozenset[str], list[FactorEffect]] = {}
+    for block in blocks:
+        for effect in block.effects:
+            found.setdefault(frozenset(effect.factors), []).append(effect)
+    names = [factor.name for factor in layout.factors]
+    effects = []
+    for factors in (*combinations(names, 1), *combinations(names, 2)):
+        untested = FactorEffect(metric, factors, Shape.UNCLEAR, 0.0, None, is_estimable=False)
+        own = found.get(frozenset(factors), [untested])
+        effect = max(own, key=_clearness)
+        if len({each.shape for each in own if each.is_shown}) > 1:
+            effect = replace(effect, shape=Shape.DIFFERS)
+        effects.append(effect)
+    return [_with_stronger_first(layout, each, effects) for each in effects]
+
+
+def _clearness(effect: FactorEffect) -> tuple[bool, bool, bool, bool, bool, float]:
+    is_open = effect.shape == Shape.UNCLEAR
+    is_told = effect.unconfirmed is not None
+    return effect.is_shown, is_told, effect.is_estimable, is_open, not effect.is_zero, effect.share
+
+
+def _with_stronger_first(
+    layout: Layout, effect: FactorEffect, effects: Sequence[FactorEffect]
+) -> FactorEffect:
+    """Order the factors of an interaction that is shown: numbers first, then by their own share."""
+    if not effect.is_shown:
+        return effect
+    axes = sorted(
+        map(layout.axis, effect.factors),
+        key=lambda k: (not layout.factors[k].is_number, -round(effects[k].share, 9)),
+    )
+    return replace(effect, factors=tuple(layout.factors[k].name for k in axes))
 
 
 class _Tests:
     """Tests the means of one metric in the cells that have them."""
 
     def __init__(
-        self, layout: Layout, column: Column, cells: Codes, smallest: float | None
+        self, layout: Layout, column: Column, cells: Codes, *, smallest: float | None, has_all: bool
     ) -> None:
+        """`has_all` is False if points with a single run have been left out."""
         self._layout, self._column, self._alpha = layout, column, column.alpha
         self._labels, self._codes = [layout.labels[cell] for cell in cells], layout.codes[cells]
         self._scale = scale_of(*column.finite.values())
@@ -117,14 +188,14 @@ class _Tests:
         self._sizes = np.array([len(values) for values in self._samples])
         self._smallest = (smallest or 0.0) / self._scale
         runs = np.concatenate(self._samples)
-        self._squares = max(float(((runs - runs.mean()) ** 2).sum()), ROUNDING**2)
+        self.squares = max(float(((runs - runs.mean()) ** 2).sum()), ROUNDING**2)
         self._gaps = np.diff(np.unique(runs))
         self._is_small_count = 0 < len(self._gaps) <= 2 and bool(
             (self._gaps == 1 / self._scale).all()
         )
         self._means = means_of(column, self._labels, self._scale)
         self._n_runs = sum(len(column.points[label]) for label in self._labels)
-        self._has_all = len(set(self._labels)) == len(column.finite)
+        self._has_all = has_all
         self._is_exact = column.is_exact or column.are_copies
         self._is_single = self._sizes.min() == 1 and not self._is_exact
         self._are_doubled = self._sizes.min() > FEW_SEEDS and are_apart(self._samples, DOUBLED)
@@ -156,7 +227,7 @@ class _Tests:
                 is_small=is_zero,
                 is_zero=is_zero,
             )
-        share, p = min(1.0, float(self._sizes @ fitted**2) / self._squares), self._p(term, sums)
+        share, p = min(1.0, float(self._sizes @ fitted**2) / self.squares), self._p(term, sums)
         if p is not None and self.surface.is_by_ratios:
             p = self._p_with_ratios(term, p)
         elif p is not None and self._are_doubled and len(term.axes) == 1:
@@ -164,7 +235,7 @@ class _Tests:
         is_plain = self._is_plain(term, share)
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:
-            is_large = share >= MOST and len(term.axes) == 1 < len(self._layout.factors)
+            is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
             is_shown, p = p is None or p < STANDS_OUT or is_large, None
             # A few survivors of many runs show too little of the noise to stand out from it.
             is_shown = is_shown and 2 * self._sizes.sum() >= self._n_runs
@@ -186,9 +257,7 @@ class _Tests:
             return False
         upper, lower = len(term.levels[0]) - 1, int((self._sizes - 1).sum())
         rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
-        chance = (
-            sum(len(x) * (x.var() + rounding) for x in self._samples) / self._squares + ROUNDING
-        )
+        chance = sum(len(x) * (x.var() + rounding) for x in self._samples) / self.squares + ROUNDING
         return bool(fdtrc(upper, lower, share / upper / (chance / lower)) < PLAIN)
 
     def _p(self, term: Term, sums: Estimates) -> float | None:
@@ -288,6 +357,11 @@ def _roughness(means: Values, codes: Codes) -> float:
     Differences of the third order remove what is smooth, and their median ignores a jump. A grid
     that is too small for them counts as smooth.
     """
+    axes = varying_axes(codes) or [0]
+    codes = np.array([np.unique(codes[:, axis], return_inverse=True)[1] for axis in axes]).T
+    if math.prod((codes.max(axis=0) + 1).tolist()) > SPARSE * len(means):
+        longest = int(codes.max(axis=0).argmax())  # a row for each line along that factor
+        codes = np.array([group_codes(codes, [longest]), codes[:, longest]]).T
     rest = np.full(codes.max(axis=0) + 1, np.nan)
     rest[tuple(codes.T)] = means
     orders, most = [0] * rest.ndim, math.inf

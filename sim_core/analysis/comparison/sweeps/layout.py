@@ -1,23 +1,23 @@
-"""Find the factors of a sweep, and decide whether its points lie on a grid or are scattered.
+"""Find the factors of a sweep, and decide whether its points lie on lines or are scattered.
 
 The layout is worked out from the points' settings, because a sweep can come from overrides, a
-design, named points or another program's table. Not every setting that varies is a factor:
+design, parts, named points or another program's table. Not every setting that varies is a factor:
 
-- A setting that is derived from swept ones is none. The labels tell which settings were swept.
-  Where they do not, a setting that another one determines is dropped (`factors_of`).
+- A setting that is derived from swept ones is none. A point records its interpolations, and the labels
+  of a plain sweep name what was swept. Otherwise a setting is dropped only if it just renames another,
+  or belongs to a named choice (`factors_of`).
 - Of numbers that vary in step, only the first is a factor. The others are its *companions*. No test
   can tell their effects apart, so each finding gets a caution that names them.
 
-For example, `a=1,2,3 b=10,20` fills all six combinations, and is a grid. It stays one if a point is
-missing. Fifty sampled points with their own values of `a` and `b` fill 50 of 2,500 combinations, and
-are scattered. Ten such points are too few for a regression, and have no layout.
+For example, `a=1,2,3 b=10,20` is a grid. So is any union of grids, since most of its points lie on
+lines (`lines.py`). Fifty sampled points with their own values of `a` and `b` have no lines, and are
+scattered. Ten such points are too few for a regression, and have no layout.
 
 Labels tell swept points from named ones because released workspaces do not record how a point was made.
 """
 
 from __future__ import annotations
 
-import math
 import re
 from collections import Counter
 from collections.abc import Sequence
@@ -25,18 +25,18 @@ from dataclasses import dataclass
 from functools import cached_property
 
 import numpy as np
-from numpy.typing import NDArray
 
 from quorumlab.sim_core.analysis.comparison.factors import (
     Factor,
     PointResult,
     factors_of,
     varying_factors,
+    without_derived,
 )
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, blocks_of, is_complete
 
-Codes = NDArray[np.intp]
-LEAST_FILLED = 1 / 3
-"""Points form a grid if they fill more than this share of all combinations."""
+FRAGMENTED = 0.25
+"""Points are scattered if their lines fall into so many further blocks for each point, as by chance."""
 FEWEST_SCATTERED, FEWEST_IN_STEP = 16, 7
 MAX_TEXTS = 256
 """A factor with more different texts only identifies its points."""
@@ -62,10 +62,30 @@ class Layout:
         columns = [[own[v] for v in f.values] for f, own in zip(self.factors, places, strict=True)]
         return np.array(columns, dtype=np.intp).T
 
+    @cached_property
+    def is_complete(self) -> bool:
+        """Whether every combination of levels has a point."""
+        return is_complete(self.codes)
+
+    @cached_property
+    def blocks(self) -> list[list[Codes]]:
+        """For each factor, the cells of each of its blocks."""
+        return [blocks_of(self.codes, axis) for axis in range(len(self.factors))]
+
+    @cached_property
+    def cells_on_no_line(self) -> list[int]:
+        """The cells that differ from every other cell in several factors."""
+        on_lines = {cell for own in self.blocks for block in own for cell in block.tolist()}
+        return [cell for cell in range(len(self.labels)) if cell not in on_lines]
+
+    def has_all_lines(self, axis: int) -> bool:
+        """Return whether the lines of a factor have every cell that is on any line."""
+        return sum(map(len, self.blocks[axis])) + len(self.cells_on_no_line) == len(self.labels)
+
     @property
-    def n_holes(self) -> int:
-        """The combinations of a grid that have no point."""
-        return _n_combinations(self.factors) - len(self.labels) if self.is_grid else 0
+    def is_one_block(self) -> bool:
+        """Whether the points are a single grid, with or without gaps."""
+        return all([len(block) for block in own] == [len(self.labels)] for own in self.blocks)
 
     @cached_property
     def order_of_sweep(self) -> list[int]:
@@ -89,9 +109,13 @@ class Layout:
 def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Layout | None:
     """Return the layout of points, or None if they cannot tell their factors apart."""
     labels = [point.label for point in points]
-    swept = [factor for factor in varying_factors(points) if _is_in_labels(factor, labels)]
+    has_parts = any(point.parts for point in points)
+    given = without_derived(points)
+    if _identify(varying_factors(given)):
+        points = given
+    swept = [f for f in varying_factors(points) if not has_parts and _is_in_labels(f, labels)]
     # The values that are derived from swept ones are no factors of their own.
-    factors = swept if _identify(swept) else factors_of(points)
+    factors = swept if _identify(swept) else factors_of(points, keeps_groups=True)
     candidates = factors if factors is swept else varying_factors(points)
     factors = _without_companions(factors)
     companions = tuple(f.name for f in candidates if f.is_number and f not in factors)
@@ -99,24 +123,28 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
         len(f.levels) > MAX_TEXTS and not f.is_number for f in factors
     ):
         return None
-    has_own_names = not swept and not all(re.fullmatch(r"p\d+", label) for label in labels)
+    are_numbered = all(re.fullmatch(r"p\d+", label) for label in labels)
+    has_own_names = not (swept or has_parts or are_numbered)
     cells, filled = _with_absent_values(labels, factors)
-    has_repeats = all(len(f.levels) < len(cells) for f in filled)
-    is_grid = has_repeats and len(cells) > LEAST_FILLED * _n_combinations(filled)
+    grid = Layout(tuple(cells), tuple(filled), True, has_own_names, companions)
     is_few = len(labels) < FEWEST_SCATTERED
-    if is_grid or (len(factors) == 1 and (is_few or not is_sampled)):
-        return Layout(tuple(cells), tuple(filled), True, has_own_names, companions)
+    if len(factors) == 1:
+        is_grid = is_few or not is_sampled or len(filled[0].levels) < len(cells)
+    else:
+        is_grid = _lies_on_lines(grid, is_few=is_few)
+    if is_grid:
+        return grid
     return (
         None if is_few else Layout(tuple(labels), tuple(factors), False, has_own_names, companions)
     )
 
 
-def group_codes(codes: Codes, without: Sequence[int]) -> Codes:
-    """Number the groups of cells that agree in all factors but some."""
-    others = np.delete(codes, list(without), axis=1)
-    if not others.shape[1]:
-        return np.zeros(len(codes), dtype=np.intp)
-    return np.unique(others, axis=0, return_inverse=True)[1].ravel()
+def _lies_on_lines(layout: Layout, *, is_few: bool) -> bool:
+    """Return whether the lines say more than a regression would. Few points allow no regression."""
+    n_cells = len(layout.labels)
+    n_further = sum(len(own[1:]) for own in layout.blocks)
+    is_in_order = is_few or n_further <= FRAGMENTED * n_cells
+    return is_in_order and 2 * len(layout.cells_on_no_line) < n_cells
 
 
 def _without_companions(factors: Sequence[Factor]) -> list[Factor]:
@@ -129,10 +157,6 @@ def _without_companions(factors: Sequence[Factor]) -> list[Factor]:
             key = min(ranks.tobytes(), (ranks.max() - ranks).tobytes())
         kept.setdefault(key, factor)
     return list(kept.values())
-
-
-def _n_combinations(factors: Sequence[Factor]) -> int:
-    return math.prod(len(factor.levels) for factor in factors)
 
 
 def _identify(factors: Sequence[Factor]) -> bool:

@@ -48,7 +48,8 @@ from quorumlab.sim_core.analysis.comparison.sweeps.estimates import (
     means_of,
     with_errors,
 )
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import FEWEST_SCATTERED, Codes, Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import FEWEST_SCATTERED, Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MONOTONE_SHAPES,
     Shape,

@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     some,
 )
+from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.clauses import (
     clause_of_claims,
     clause_of_effect,
@@ -236,7 +237,7 @@ def on_fit(response: Response) -> Iterator[str]:
 
 
 def on_gaps(sweep: Sweep) -> Iterator[str]:
-    """Say which runs and points are missing."""
+    """Say which of the planned runs and points are missing."""
     layout, column = sweep.layout, sweep.lead.column
     n_runs = sum(map(len, column.points.values()))
     lost = {label: own.n_lost for label, own in column.points.items()}
@@ -251,10 +252,20 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
     if layout.is_grid and 0 < sizes.count(1) < sum(size > 1 for size in sizes):
         where = _where(layout, [size == 1 for size in sizes])
         yield f"only one run has a result {where}. The table shows it, but the findings leave it out"
-    n = layout.n_holes
-    if n:
-        verb = "was" if n == 1 else "were"
-        yield f"{n:,} of the {n + len(layout.labels):,} combinations {verb} not run"
+
+
+def on_lone_points(sweep: Sweep) -> Iterator[str]:
+    """Give the leading outcome of the points on which no claim rests, such as a control."""
+    layout, column = sweep.layout, sweep.lead.column
+    cells = layout.cells_on_no_line if layout.is_grid else []
+    labels = dict.fromkeys(layout.labels[cell] for cell in cells)
+    means = [f"{plain(mean_of(column.finite[x]))} at {x}" for x in labels if x in column.finite]
+    if means:
+        subject = "that point differs" if len(means) == 1 else "those points differ"
+        yield (
+            f"{as_subject(column.words)} is {some(means)}. No claim rests on this, since {subject} "
+            "from all others in several factors"
+        )
 
 
 def on_undefined(layout: Layout, response: Response) -> str:

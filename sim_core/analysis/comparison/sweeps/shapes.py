@@ -26,7 +26,7 @@ from enum import StrEnum
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.sweeps.estimates import Estimates, averaging
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
 from quorumlab.sim_core.analysis.courses import n_swings
 from quorumlab.sim_core.analysis.events import Values
 

@@ -14,7 +14,7 @@ Each claim is then checked in all slices of its region, also those of factors th
 interact. If a slice cannot confirm it, the claim says "on average". If the noise could hide a fall
 within a rise, it says "overall". An optimum is never claimed on average.
 
-`_Describer.claims` takes these steps for one factor:
+`_Describer.claims` takes these steps for one factor in one block, and `joining.py` joins the blocks:
 
 1. `_kinds` gives each slice a `Kind`: its shape, and the level of its peak or dip.
 2. `_by_slices` tries the simplest account first: one claim for the whole grid, then a turn that
@@ -55,7 +55,14 @@ from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import (
     FactorClaim,
     MovingTurn,
 )
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import FactorEffect, Mean, Response, Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
+    Block,
+    FactorEffect,
+    Mean,
+    Response,
+    Sweep,
+)
+from quorumlab.sim_core.analysis.comparison.sweeps.joining import joined
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MONOTONE_SHAPES,
     TURNS,
@@ -93,12 +100,14 @@ def description_of(sweep: Sweep, response: Response) -> Description:
     claims: dict[str, list[FactorClaim]] = {}
     named: set[str] = set()
     for axis in sweep.axes(response):
-        name, own = sweep.layout.factors[axis].name, claims_on(response, axis)
+        name = sweep.layout.factors[axis].name
+        of_blocks = _claims_of_blocks(response, axis)
+        own = [claim for _, found in of_blocks for claim in found]
         # If earlier claims have told a factor's part as a condition, its own slices would only
         # tell the same story again, in a more roundabout way.
         is_plain = all(isinstance(c, CurveClaim) and not c.where and not c.is_average for c in own)
         if own and (is_plain or name not in named):
-            claims[name] = [_without_repeats(claim, claims) for claim in own]
+            claims[name] = [_without_repeats(claim, claims) for claim in joined(of_blocks, axis)]
             named.update(each for claim in own for each in claim.conditions)
     every = [claim for own in claims.values() for claim in own]
     turns = [claim.shape for claim in every if isinstance(claim, MovingTurn)]
@@ -119,7 +128,12 @@ def _without_repeats(claim: FactorClaim, earlier: dict[str, list[FactorClaim]]) 
 
 def claims_on(response: Response, axis: int) -> list[FactorClaim]:
     """Return what holds of one factor. The list is empty if it has no finding, or none with a shape."""
-    return _Describer(response, axis).claims()
+    return joined(_claims_of_blocks(response, axis), axis)
+
+
+def _claims_of_blocks(response: Response, axis: int) -> list[tuple[Block, list[FactorClaim]]]:
+    blocks = (block for block in response.blocks if axis in block.axes)
+    return [(block, _Describer(block, axis, response.column.alpha).claims()) for block in blocks]
 
 
 def _extreme_of(surface: Surface, shape: Shape) -> Extreme | None:
@@ -135,14 +149,13 @@ def _extreme_of(surface: Surface, shape: Shape) -> Extreme | None:
 
 
 class _Describer:
-    """Finds the claims about one factor."""
+    """Finds the claims about one factor in one of its blocks."""
 
-    def __init__(self, response: Response, axis: int) -> None:
-        assert response.surface is not None
-        self._surface, self._axis, self._alpha = response.surface, axis, response.column.alpha
+    def __init__(self, block: Block, axis: int, alpha: float) -> None:
+        self._surface, self._axis, self._alpha = block.surface, axis, alpha
         self._factors = self._surface.layout.factors
         self._factor = self._factors[axis]
-        effects = [each for each in response.effects if self._factor.name in each.factors]
+        effects = [each for each in block.effects if self._factor.name in each.factors]
         self._own = effects[0]
         pairs = sorted(effects[1:], key=lambda each: -each.share)
         self._partners = [self._other(pair) for pair in pairs if pair.is_shown]
@@ -154,7 +167,8 @@ class _Describer:
         ]
         # What interacts with a partner may interact with both together, which no test covers.
         names = {self._factors[axis].name for axis in self._partners}
-        linked = {name for e in response.shown if names & {*e.factors} for name in e.factors}
+        shown = (effect for effect in block.effects if effect.is_shown)
+        linked = {name for e in shown if names & {*e.factors} for name in e.factors}
         self._suspects += [
             other
             for other, factor in enumerate(self._factors)

@@ -19,7 +19,8 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.sweeps.contrasts import Term
 from quorumlab.sim_core.analysis.comparison.sweeps.estimates import Estimates
-from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes, Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import Shape, shape_of
 from quorumlab.sim_core.analysis.events import Values
 

@@ -48,7 +48,7 @@ MAX_LINE = 1_000
 SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
 END_OF_PAIR = re.compile(
-    rf"([:=]\s*{NUMBER}(?:{UNIT})?)(?:( [^\d:=,;|]*)?(?:[,;\t]|\|+)\s*|\s+)(?=[^\W\d][^:=,]*[:=])",
+    rf"([:=]\s*{NUMBER}(?:{UNIT})?)(?:( [^\d:=,;|]*)?(?:\s*\|+|[,;\t])\s*|\s+)(?=[^\W\d][^:=,]*[:=])",
     re.IGNORECASE,
 )
 """A value, and its unit, after which the line goes on with another name."""

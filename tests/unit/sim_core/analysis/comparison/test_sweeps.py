@@ -120,9 +120,9 @@ def test_holes_pass_no_effect_on():
 
     runs = noisy(mean, grid(a=range(4), b=range(3), c=[0, 1])[1:])
     assert findings(runs) == {"a": "rises", "b": "rises", "ab": "differs"}
-    failed, holes, *_ = said(runs).splitlines()
+    failed, *_ = said(runs).splitlines()
     assert failed.startswith("20 of 115 runs failed, at 4 points with a 2 to 3, b 1 to 2, c 1")
-    assert holes == "1 of the 24 combinations was not run"
+    assert "not run" not in said(runs)  # nobody has planned that point
 
 
 def test_opposite_effects_are_both_named():

@@ -1,0 +1,233 @@
+"""Make the points of an experiment from its sweep, the named points of its study, and its designs.
+
+Points multiply. For example, `-m parameters.tills=1,2` and a study with the points `calm` and `busy`
+give `calm_tills-1`, `busy_tills-1`, `calm_tills-2` and `busy_tills-2`. These are called *scenarios*
+here. A design then puts its rows in the place of each.
+
+A named point may have a sweep or a design of its own. The study then has *parts*, which add up:
+
+    points:
+      grid: ["parameters.buffer=1,2", "parameters.retries=1,2"]
+      control: [parameters.buffer=60]
+
+This study has the four points `grid_buffer-1_retries-1` and so on, and the point `control`. A
+configuration that two parts have is one point. It keeps its first label, so that adding a part at the
+end renames nothing.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from quorumlab.flows.config.design_points import design_points
+from quorumlab.flows.config.given import Parts
+from quorumlab.flows.config.hydra_config import unresolved
+from quorumlab.flows.config.labels import label_of, shortened_paths
+from quorumlab.flows.config.overrides import for_hydra
+from quorumlab.flows.config.sweeps import expand, key_of
+from quorumlab.flows.config.values import in_point, load_values
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import DesignConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.hashing import canonical_json
+from quorumlab.sim_core.methods.choice import planner_of
+from quorumlab.sim_core.model_interface.capabilities import PointNames
+from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.runs.derived import is_within
+from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, result_relevant
+from quorumlab.sim_core.runs.point_maker import changed_settings
+
+
+class Scenario(NamedTuple):
+    """A combination of the command's sweep with one of a named point."""
+
+    point: Point
+    name: str
+    """The label of the named point, if any."""
+    overrides: list[str]
+    design: DesignConfig
+    has_own_design: bool
+
+
+class StudyPoints(NamedTuple):
+    """The points of an experiment."""
+
+    points: list[Point]
+    aliases: Mapping[str, str]
+    """The label that each further name stands for, such as the first point of a part."""
+
+
+def scenarios_of(
+    config: ExperimentConfig,
+    config_name: str,
+    common: Sequence[str],
+    sweeps: Sequence[Sequence[str]],
+    study: Mapping[str, list[str]],
+    parts_of_sweeps: Parts = (),
+) -> list[Scenario]:
+    """Return each combination of a sweep with each combination of each named point.
+
+    Raises:
+        ConfigurationError: A point is invalid, or there are too many.
+    """
+    variants = [each for name, words in study.items() for each in _variants(name, words)]
+    # Composing each point takes time, so a sweep that is too large is refused first.
+    planner_of(config).check_run_limit(len(sweeps) * max(1, len(variants)))
+    has_parts = len(variants) > len(study) or any(each.has_design for each in variants)
+    swept = {word for sweep in sweeps for word in sweep if word not in common}
+    short = shortened_paths(swept.union(*(each.swept for each in variants)))
+    base = config.model_dump(mode="json")
+    later = PointNames.of(load_model(config.model)).change_section
+    found: list[tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]] = []
+    for sweep, of_sweep in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
+        own = [word for word in sweep if word not in common]
+        for variant in variants or [_Variant("", [], [])]:
+            words = (label_of(short.get(word, word), later) for word in (*variant.swept, *own))
+            label = "_".join(filter(None, [variant.name, *words])) or "+".join(of_sweep)
+            if not label and not own:
+                continue
+            overrides = [*sweep, *variant.overrides]
+            with in_point(variant.name):
+                composed = experiment_config(load_values(config_name, overrides)[0])
+                design = composed.design
+                if variant.has_design:
+                    composed = composed.model_copy(update={"design": config.design})
+                settings = changed_settings(base, composed)
+            parts = (variant.name, *of_sweep) if has_parts else of_sweep
+            found.append((label, settings, parts, variant, overrides, design))
+    counts = Counter(label for label, *_ in found)
+    unfit = {label for label, n in counts.items() if n > 1 or len(label) > MAX_LABEL} - study.keys()
+    scenarios = []
+    for n, (label, settings, parts, variant, overrides, design) in enumerate(found, 1):
+        fitting = f"{label[: MAX_LABEL - 10]}-{n}" if label in unfit else label
+        point = Point(label=fitting, settings=settings, parts=parts)
+        scenarios.append(Scenario(point, variant.name, overrides, design, variant.has_design))
+    return scenarios
+
+
+class _Variant(NamedTuple):
+    """One combination of a named point's overrides."""
+
+    name: str
+    overrides: list[str]
+    swept: list[str]
+    """The overrides that the point's other combinations do not all have."""
+
+    @property
+    def has_design(self) -> bool:
+        return any(is_within(key_of(word), ["design"]) for word in self.overrides)
+
+
+def _variants(name: str, typed: Sequence[str]) -> Iterator[_Variant]:
+    words = list(map(for_hydra, typed))
+    with in_point(name):
+        combinations = expand(words)
+    if {*combinations[0]} <= {*words}:  # it sweeps nothing
+        combinations = [words]
+    shared = set(combinations[0]).intersection(*combinations)
+    for own in combinations:
+        yield _Variant(name, own, [word for word in own if word not in shared])
+
+
+def points_of(
+    config: ExperimentConfig, config_name: str, common: list[str], scenarios: Sequence[Scenario]
+) -> StudyPoints:
+    """Return the scenarios, with the rows of its design in the place of each that has one.
+
+    Raises:
+        ConfigurationError: A design is invalid, or cannot be combined with other points.
+    """
+    if not scenarios:
+        has_design = config.design.kind != "none"
+        return StudyPoints(_rows(config, config, config_name, common) if has_design else [], {})
+    points: list[Point] = []
+    aliases: dict[str, str] = {}
+    for scenario in scenarios:
+        first = len(points)
+        if scenario.design.kind == "none":
+            points.append(scenario.point)
+        else:
+            with in_point(scenario.name if scenario.has_own_design else ""):
+                points += _in_scenario(config, config_name, scenario, len(points))
+            n_alike = 1 if scenario.has_own_design else len(scenarios)
+            planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
+        aliases.setdefault(scenario.name, points[first].label)
+    if config.design.kind != "none":
+        _expect_distinct(points)
+    return StudyPoints(points, aliases)
+
+
+def _rows(
+    scenario: ExperimentConfig, base: ExperimentConfig, config_name: str, overrides: list[str]
+) -> list[Point]:
+    def compose(more: list[str]) -> dict[str, Any]:
+        return load_values(config_name, [*overrides, *more])[0]
+
+    return design_points(scenario, compose, base, unresolved(config_name, overrides).values)
+
+
+def _in_scenario(
+    config: ExperimentConfig, config_name: str, scenario: Scenario, n_before: int
+) -> Iterator[Point]:
+    design = scenario.design
+    if design.kind in ("morris", "saltelli"):
+        raise ConfigurationError(
+            f"design={design.kind} makes all points of an experiment: leave out the sweep "
+            "(-m) and the points of the study, and put their keys into design.factors",
+            subjects=("design",),
+        )
+    if getattr(design, "seed_per_point", False) != getattr(config.design, "seed_per_point", False):
+        raise ConfigurationError(
+            "design.seed_per_point applies to a whole experiment. Leave it out, or run this part alone"
+        )
+    base = config.model_copy(update={"design": design})
+    own = base.with_settings(scenario.point.settings)
+    for n, row in enumerate(_rows(own, base, config_name, scenario.overrides), n_before + 1):
+        names = [row.label, scenario.point.label]
+        label = "_".join(reversed(names) if scenario.has_own_design else names)
+        fitting = label if len(label) <= MAX_LABEL else f"p{n}"
+        yield Point(label=fitting, settings=row.settings, parts=scenario.point.parts)
+
+
+def _expect_distinct(points: Sequence[Point]) -> None:
+    seen: dict[str, str] = {}
+    for point in points:
+        first = seen.setdefault(repr([point.parts, point.settings]), point.label)
+        if first != point.label:
+            raise ConfigurationError(
+                f"points {first!r} and {point.label!r} are the same. The design and the sweep or "
+                "study must not set the same key"
+            )
+
+
+def with_shared_points_once(config: ExperimentConfig, study: StudyPoints) -> StudyPoints:
+    """Join the points that have the same runs in different parts. Planning refuses other repeats."""
+    if not any(point.parts for point in study.points):
+        return study
+    points: list[Point] = []
+    places: dict[str, int] = {}
+    renamed: dict[str, str] = {}
+    for point in study.points:
+        settings = config.with_settings(point.settings).model_part()
+        text = canonical_json([result_relevant(settings), settings.simulation.steps])
+        key = repr(
+            json.loads(text, parse_float=_as_number)
+        )  # a default of 1.0 and a typed 1 are one
+        place = places.setdefault(key, len(points))
+        if place == len(points) or {*point.parts} <= {*points[place].parts}:
+            points.append(point)
+            continue
+        first = points[place]
+        parts = tuple(dict.fromkeys([*first.parts, *point.parts]))
+        points[place] = first.model_copy(update={"parts": parts})
+        renamed[point.label] = first.label
+    aliases = {name: renamed.get(label, label) for name, label in study.aliases.items()}
+    return StudyPoints(points, renamed | aliases)
+
+
+def _as_number(text: str) -> float:
+    number = float(text)
+    return int(number) if number.is_integer() else number

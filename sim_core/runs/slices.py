@@ -1,0 +1,185 @@
+"""Select the points that have some values of their factors: `where` in `compare`, `load` and a study.
+
+A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). `part` stands for the parts
+of a study. A point is selected if it has one of the given values of each factor:
+
+>>> points = {"a": {"loss": 0.0, "copies": 1}, "b": {"loss": 0.5, "copies": 1}}
+>>> selected(points, {"loss": "0.50"}), selected(points, {"parameters.copies": [1, 2 - 1]})
+(['b'], ['a', 'b'])
+
+A value from a command line is a string, so numbers are compared as numbers, to the digits that an answer
+shows. A value that no point has is an error that names the nearest one. Taking that one silently would
+answer another question than the user has asked.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.point_values import flatten, plain_name
+from quorumlab.sim_core.text.messages import did_you_mean, expect_known, listed, similar_names
+
+PART = "part"
+Where = Mapping[str, Any]
+"""A value, or a list of values, for each factor."""
+NO_SLICES = (
+    "a search, a calibration, a selection of the best point and a design for sensitivity answer for "
+    "all their points, so they have no slices"
+)
+SAME = 1e-9
+"""The relative difference up to which two numbers are one value, as 0.1 + 0.2 and 0.3 are."""
+WORDS = {"true": True, "false": False, "null": None, "none": None, "(none)": None}
+
+
+class _Parts(tuple[str, ...]):
+    """The value of `part` at a point, which may belong to several."""
+
+    __slots__ = ()
+
+
+def settings_of_point(config: Mapping[str, Any], parts: Sequence[str]) -> dict[str, Any]:
+    """Return what `where` can ask of a point. A parameter hides another setting of its plain name."""
+    flat = flatten(config)
+    of_parts = dict.fromkeys([PART, f"study.{PART}"], _Parts(parts)) if parts else {}
+    own = {plain_name(key): value for key, value in flat.items() if plain_name(key) != key}
+    return flat | of_parts | own
+
+
+def selected(
+    points: Mapping[str, Mapping[str, Any]], where: Where, key: str = "where"
+) -> list[str]:
+    """Return the labels of the points in a slice.
+
+    Args:
+        points: The `settings_of_point` by label.
+        where: The slice.
+        key: The setting or option that has the slice, for errors.
+
+    Raises:
+        ConfigurationError: A factor or a value is unknown, or no point has all the values.
+    """
+    labels = list(points)
+    for name, asked in conditions_of(where).items():
+        if not any(name in own for own in points.values()):
+            expect_known("factor", [name], _factors(points), key)
+        levels = _levels(points, name)
+        wanted = [level for value in asked for level in _matches(name, value, levels, key)]
+        labels = [x for x in labels if any(_is_among(v, wanted) for v in _values(points[x], name))]
+    if not labels:
+        raise ConfigurationError(
+            f"no point is in the slice where {in_words(where)}, although each of these values occurs. "
+            "Leave out one factor",
+            key=key,
+        )
+    return labels
+
+
+def conditions_of(where: Where, prefix: str = "") -> dict[str, list[Any]]:
+    """Return a list of values for each factor. A dotted name in an override arrives as a section."""
+    found: dict[str, list[Any]] = {}
+    for name, value in where.items():
+        if isinstance(value, Mapping):
+            found |= conditions_of(value, f"{prefix}{name}.")
+        else:
+            plain = value.tolist() if hasattr(value, "tolist") else value  # of NumPy or pandas
+            is_list = isinstance(plain, list | tuple | set | range)
+            found[f"{prefix}{name}"] = list(plain) if is_list else [plain]
+    return found
+
+
+def parse_where(words: Sequence[str]) -> dict[str, list[str]]:
+    """Return the slice that the options `--where` give.
+
+    >>> parse_where(["loss=0.5", "rule=a,b", "size=[1, 2]"])
+    {'loss': ['0.5'], 'rule': ['a', 'b'], 'size': ['[1, 2]']}
+
+    Raises:
+        ConfigurationError: An option has no value.
+    """
+    found: dict[str, list[str]] = {}
+    for word in words:
+        name, _, value = (each.strip() for each in word.partition("="))
+        if not (name and value):
+            raise ConfigurationError(
+                f"--where {word}: expected FACTOR=VALUE or FACTOR=VALUE,VALUE, such as loss=0.5"
+            )
+        is_one = value.startswith(("[", "(", "'", '"'))
+        values = [value.strip("'\"")] if is_one else value.split(",")
+        found.setdefault(name, []).extend(map(str.strip, values))
+    return found
+
+
+def in_words(where: Where) -> str:
+    """Return a slice for a heading.
+
+    >>> in_words({"parameters.loss": 0.5, "rule": ["a", "b"]})
+    'loss is 0.5 and rule is a or b'
+    """
+    pairs = conditions_of(where).items()
+    return " and ".join(f"{plain_name(k)} is {' or '.join(map(_shown, own))}" for k, own in pairs)
+
+
+def _values(settings: Mapping[str, Any], name: str) -> Sequence[Any]:
+    value = settings.get(name)
+    return value if isinstance(value, _Parts) else [value]
+
+
+def _levels(points: Mapping[str, Mapping[str, Any]], name: str) -> list[Any]:
+    every = (value for own in points.values() for value in _values(own, name))
+    return list({repr(value): value for value in every}.values())
+
+
+def _factors(points: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    names = dict.fromkeys(name for own in points.values() for name in own)
+    plain = (name for name in names if plain_name(name) == name and name != f"study.{PART}")
+    return [name for name in plain if len(_levels(points, name)) > 1]
+
+
+def _is_among(value: Any, levels: Sequence[Any]) -> bool:
+    return any(type(value) is type(level) and value == level for level in levels)
+
+
+def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any]:
+    """Return the levels that a value stands for."""
+    number = _as_number(value)
+    numbers = [level for level in levels if type(level) in (int, float)]
+    text = _shown(value)
+    is_close = partial(math.isclose, number, rel_tol=SAME)
+    word = WORDS.get(text.lower(), text)
+    same_text = [
+        level for level in levels if _shown(level).replace(" ", "") == text.replace(" ", "")
+    ]
+    found = [level for level in levels if _shown(level) == text] or same_text
+    found += [level for level in numbers if is_close(level)]
+    found = found or [level for level in levels if level is word]
+    if not found and not math.isnan(number):  # as a table has rounded it
+        rounded = [x for x in numbers if any(float(f"{x:.{n}g}") == number for n in range(3, 10))]
+        found = rounded if len(rounded) == 1 else []
+    if found:
+        return found
+    shown = list(dict.fromkeys(map(_shown, levels)))
+    near = similar_names(text, shown)
+    if numbers and not math.isnan(number):
+        near = [_shown(min(numbers, key=lambda level: abs(level - number)))]
+    hint = f"{did_you_mean(near)} " if near else ""
+    raise ConfigurationError(
+        f"no point has {plain_name(name)} {text}: {hint}The values are {listed(shown)}", key=key
+    )
+
+
+def _as_number(value: Any) -> float:
+    """Return the number that a value is or spells, or NaN."""
+    try:
+        return math.nan if isinstance(value, bool) else float(value)
+    except (TypeError, ValueError, OverflowError):
+        return math.nan
+
+
+def _shown(value: Any) -> str:
+    if isinstance(value, bool) or value is None:
+        return {True: "true", False: "false", None: "null"}[value]
+    return f"{value:.12g}" if isinstance(value, float) else str(value)
