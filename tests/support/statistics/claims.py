@@ -102,16 +102,16 @@ def draw(seed, *, has_parts=False):
     noise = sd * rng.normal(size=(replicates, *truth.shape))
     if shares_seeds:  # common random numbers move all points of a seed together
         noise += sd * rng.normal(size=(replicates, *[1] * n_factors))
-    values = truth * (1 + noise / 2) if is_relative else truth + (np.ptp(truth) or 1.0) * noise
+    is_run = _some_points(rng, truth.shape) if has_parts else np.ones(truth.shape, dtype=bool)
+    unit = truth / 2 if is_relative else np.full(truth.shape, np.ptp(truth[is_run]) or 1.0)
+    values = truth + unit * noise
 
     def model(k, **point):
         return float(values[(k, *(levels[name].index(point[name]) for name in names))])
 
-    is_run = _some_points(rng, truth.shape) if has_parts else np.ones(truth.shape, dtype=bool)
     points = list(compress(grid(**levels), is_run.ravel()))
     runs = runs_of(model, points, replicates, shares_seeds=shares_seeds)
-    size = sd * (truth / 2 if is_relative else np.full(truth.shape, np.ptp(truth) or 1.0))
-    return Surface(family, levels, truth, runs, is_run, size)
+    return Surface(family, levels, truth, runs, is_run, sd * unit)
 
 
 def _some_points(rng, shape):
@@ -246,6 +246,8 @@ def _faults_of(surface, claim):
                 yield "moving turn"
         return
     lines = _whole_lines(surface, claim.factor, claim.where)
+    if claim.is_average:  # every line counts in a mean, and not only those that happen to be whole
+        lines = surface.lines(claim.factor, claim.where)
     judged = surface.judged(lines)
     if claim.is_average:
         judged = judged.mean(axis=0, keepdims=True)

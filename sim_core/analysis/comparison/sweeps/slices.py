@@ -63,6 +63,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
     Sweep,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.joining import joined
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import is_complete
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MONOTONE_SHAPES,
     TURNS,
@@ -82,6 +83,8 @@ from quorumlab.sim_core.analysis.events import ROUNDING
 
 MAY_INTERACT = 0.15
 """A claim is checked in the slices of a factor if their interaction has a smaller p-value."""
+MAY_INTERACT_WITH_GAPS = 0.3
+"""The same for lines with different values. The test of an interaction sees only their overlap."""
 FLAT = 0.15
 """A slice is flat if it is known to have at most this share of the largest slice's change."""
 NOTABLE = 0.05
@@ -159,11 +162,12 @@ class _Describer:
         self._own = effects[0]
         pairs = sorted(effects[1:], key=lambda each: -each.share)
         self._partners = [self._other(pair) for pair in pairs if pair.is_shown]
+        may_interact = MAY_INTERACT if is_complete(self._surface.codes) else MAY_INTERACT_WITH_GAPS
         self._suspects = [
             self._other(pair)
             for pair in pairs
             if not (pair.is_shown or pair.is_zero) and pair.is_estimable
-            if pair.p is None or pair.p < MAY_INTERACT
+            if pair.p is None or pair.p < may_interact
         ]
         # What interacts with a partner may interact with both together, which no test covers.
         names = {self._factors[axis].name for axis in self._partners}
@@ -303,6 +307,9 @@ class _Describer:
         parts = self._within(others, curve.cells)
         is_confirmed = bool(parts) and (not others or all(confirms(c, kind) for c in parts))
         is_confirmed = is_confirmed and not self._has_exception(kind, curve, len(others))
+        # A curve that is pieced together from shorter lines shows a shape that none of them may have.
+        is_pieced = not curve.is_on_a_line(landmarks_of(kind.shape, curve.judged.values))
+        is_confirmed = is_confirmed and not is_pieced
         shape, turn = kind
         if not is_confirmed and turn is not None:
             shape, turn = Shape.DIFFERS, None
@@ -330,7 +337,7 @@ class _Describer:
             is_always_highest = all(is_highest(each, turn) for each in (curve, *named, *parts))
             claim = replace(claim, has_close_rival=not is_always_highest)
         if shape in MONOTONE_SHAPES:
-            stretches = stretches_of(curve)
+            stretches = [] if is_pieced else stretches_of(curve)
             if others:
                 changing = [part for part in parts if confirms(part, kind)]
                 stretches = [
@@ -375,9 +382,8 @@ class _Describer:
                 factor.levels[code]: own
                 for code in np.unique(codes[curve.cells])
                 if (own := self._surface.curve(self._axis, curve.cells & (codes == code)))
-                if own.levels == curve.levels
             }
-            if len(curves) < 2:
+            if len(curves) < 2 or any(own.levels != curve.levels for own in curves.values()):
                 continue
             is_sole = len(self._partners) == 1
             if is_sole and (found := thresholds_of(factor.name, curves, claim.shape)):
@@ -396,6 +402,8 @@ class _Describer:
         turns = shapes & set(TURNS)
         if len(turns) != 1 or not other.is_number or not shapes <= {*turns, *MONOTONE_SHAPES}:
             return None
+        if len({tuple(curve.levels) for curve in slices.values()}) > 1:
+            return None  # the best value of a shorter slice may only be its end
         (shape,) = turns
         best = [best_level(curve, shape) for curve in slices.values()]
         n_inner = len({kind.turn for kind in kinds.values()} - {None})

@@ -126,6 +126,10 @@ class Curve:
             return Shape.DIFFERS
         return shape_of(self.judged, alpha, are_logarithms=self.surface.is_by_ratios)
 
+    def is_on_a_line(self, places: Sequence[int]) -> bool:
+        """Return whether some line has all these places."""
+        return bool(len(self.term.lines_through(places)))
+
     def quoted(self, places: Sequence[int]) -> list[float]:
         """Return the means at some places, as a reader can compute them from the table.
 
