@@ -108,28 +108,26 @@ def for_hydra(override: str) -> str:
 
 
 def quote_formulas(override: str) -> str:
-    r"""Let users type a formula without the quotes that Hydra and OmegaConf each need.
+    """Let users type a formula without the quotes that Hydra and OmegaConf each need.
+
+    The outer quotes are double ones, since OmegaConf reads the override too, and knows no escaped quote.
 
     >>> print(quote_formulas("parameters.b=${calc:sqrt(${parameters.a})},1"))
-    parameters.b='${calc:\'sqrt(${parameters.a})\'}',1
+    parameters.b="${calc:'sqrt(${parameters.a})'}",1
     """
     key, equals, value = override.partition("=")
-    if not START.search(value):
+    if not START.search(value) or "\\" in value:
         return override
-    rest = with_interpolations(value, lambda _: "")
-    if re.fullmatch(r"""(['"]).*\1""", rest) and rest.count(rest[0]) == 2:
-        is_escaped = "\\" in value
-        return override if is_escaped else f"{key}={quoted(with_quoted_formulas(value[1:-1]))}"
-    if re.search(r"""['"]""", rest):
-        return override
-
-    def quoted_item(item: re.Match[str]) -> str:
-        return quoted(with_quoted_formulas(re.sub("\0", lambda _: next(hidden), item[0])))
-
-    # An item of a sweep, a list or a dictionary is quoted whole, with any text around its formula.
     hidden = iter(interpolations(value))
     masked = with_interpolations(value, lambda _: "\0")
-    return key + equals + re.sub(r"[\w./-]*(\0[\w./-]*)+", quoted_item, masked)
+
+    def with_quotes(item: re.Match[str]) -> str:
+        text = re.sub("\0", lambda _: next(hidden), item[0].strip("'\""))
+        return '"{}"'.format(with_quoted_formulas(text).replace('"', "'"))
+
+    # An item of a sweep, a list or a dictionary is quoted whole, with any text around its formula.
+    items = r"""'[^'"]*'|"[^'"]*"|[\w./-]*(?:\0[\w./-]*)+"""
+    return key + equals + re.sub(items, lambda x: with_quotes(x) if "\0" in x[0] else x[0], masked)
 
 
 def quote_options(override: str) -> str:

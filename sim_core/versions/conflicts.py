@@ -10,7 +10,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.system.folders.user_folders import private_folder
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Checkout
-from quorumlab.sim_core.versions.manifest import Opened
+from quorumlab.sim_core.versions.manifest import Opened, is_ignored
 
 
 def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[Doubt]:
@@ -34,7 +34,8 @@ def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[Doubt]:
 def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[Doubt]:
     """Yield a warning for each shared file whose last writer ended while this run was running."""
     for path in sorted(map(Path, opened.written.keys() - opened.appended.keys())):
-        if path.is_file() and not checkout.is_private(path):
+        is_shared = path.is_file() and not checkout.is_private(path)
+        if is_shared and not is_ignored(checkout.version, str(path)):
             last_end = _mark(str(path.resolve()))
             try:
                 last_end.touch(exist_ok=False)

@@ -123,8 +123,12 @@ def _needs_watching(version: Version, name: str, start: Path, root: Path) -> boo
         )
         if is_covered or inside in version.files or inside in version.outputs:
             return False
-    ignore = GitIgnoreSpec.from_lines(version.ignore)
-    return not any(map(ignore.match_file, (name, inside, f"{name}/")))
+    return not is_ignored(version, name, inside, f"{name}/")
+
+
+def is_ignored(version: Version, *spellings: str) -> bool:
+    """Return whether the setting `ignore` matches some spelling of a path."""
+    return any(map(GitIgnoreSpec.from_lines(version.ignore).match_file, spellings))
 
 
 def _texts(value: Any) -> Iterator[str]:

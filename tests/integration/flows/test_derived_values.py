@@ -89,6 +89,14 @@ def test_same_values_give_the_same_runs_in_all_five_ways(seed):
             assert {run.run_key for run in runs} == {run.run_key for run in swept}
 
 
+def test_formula_gives_the_same_runs_in_all_five_ways():
+    words = (*choose_model("m.py:f", None), "parameters.out=1", "parameters.a=${calc:-${.out}}")
+    for way in ("sweep", *WAYS):
+        runs = runs_by(way, "parameters.out", [2, 3], *words, "parameters.b=${calc:${.a} ** 2}")
+        given = (run.resolved().config.parameters for run in runs)
+        assert {(each["out"], each["b"]) for each in given} == {(2, 4), (3, 9)}, way
+
+
 @pytest.mark.parametrize("way", ["design", "draws", "search"])
 def test_built_in_model_follows_too(way):
     follows = "churn.recovery_rate=${churn.crash_rate}"

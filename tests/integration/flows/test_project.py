@@ -89,7 +89,12 @@ def test_form_has_the_types_of_the_model_and_sweeps_its_lists():
 @pytest.mark.usefixtures("prefect_here")
 def test_values_from_a_form_name_no_file_and_no_code():
     form = model_form("shop")
-    for given in ({"data": "model.py"}, {"name": "model.py"}, {"sizes": [["${now:%Y}"]]}):
+    for given in (
+        {"data": "model.py"},
+        {"name": "model.py"},
+        {"sizes": [["${now:%Y}"]]},
+        {"name": "${calc:1+1}"},
+    ):
         with pytest.raises((ConfigurationError, ParameterTypeError), match=next(iter(given))):
             form(**given)
     with pytest.raises(ConfigurationError, match=r"choices\.data"):

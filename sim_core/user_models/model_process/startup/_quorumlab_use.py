@@ -44,7 +44,7 @@ USES = frozenset((PATH, TREE, MODULE, IMPORTS_FROM, UNSEEN, CALLS_PYTHON, STARTE
 OPEN_THROUGH_PYTHON = (
     *("numpy.", "scipy.", "pandas.", "sklearn.", "statsmodels.", "threadpoolctl."),
     *("numba.", "llvmlite.", "matplotlib.", "contourpy.", "kiwisolver.", "PIL._imaging."),
-    *("yaml.", "pydantic_core.", "markupsafe.", "charset_normalizer.", "coverage."),
+    *("yaml.", "pydantic_core.", "markupsafe.", "charset_normalizer.", "coverage.", "psutil."),
 )
 """Libraries whose compiled code leaves it to Python to open a user's files."""
 LOADED_BY_PANDAS = ("pyarrow.lib", "pyarrow._compute")

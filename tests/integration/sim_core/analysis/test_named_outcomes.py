@@ -22,6 +22,17 @@ class Town:
     def metrics(self):
         return {"ill": self.ill, "recovered": self.recovered}
 
+class Person:
+    health = "well"
+
+class Ward:
+    def __init__(self, deaths=0, seed=0):
+        self.people = [Person() for _ in range(9)]
+        self.deaths = deaths and deaths + seed % 2
+    def step(self):
+        for person in self.people[: self.deaths]:
+            person.health = "dead"
+
 def desk(busy=1):
     gaps = [1, 9] * 10 + [1]
     return [{"time": sum(gaps[:n]), "present": busy * (n % 2 == 0)} for n in range(len(gaps))]
@@ -126,3 +137,20 @@ def test_few_strings_get_the_answer_of_a_sweep():
     words = ("parameters.kind=a,b,c", "experiment.replicates=4")
     ran("-m", "--model", "models.py:plan", *words, name="plans")
     assert "cost differs with kind" in answer("plans")
+
+
+def test_state_and_category_that_no_run_has_count_as_zero():
+    words = ("outcomes.dead=max(people.health.dead):lower", "outcomes.jams=end=jam")
+    ward = ("--model", "models.py:Ward", "collect.attributes=[people.health]", "simulation.steps=3")
+    healthy = ran(*ward, *words, "experiment.replicates=6", name="healthy")
+    assert "No run has had people.health.dead, so it counts as 0" in healthy.said
+    assert quorumlab.load("healthy").means[["dead", "jams"]].to_numpy().tolist() == [[0, 0]]
+    ran(*ward, *words, "parameters.deaths=2", "experiment.replicates=6", name="deadly")
+    assert "dead is worse" in call("compare", "deadly", "--against", "healthy").out
+
+
+def test_threshold_of_an_earlier_outcome_and_a_note_on_different_definitions():
+    ran(*SWEEP, "outcomes.odd=1 / (size - 20)", "outcomes.never=missing(odd)", name="never")
+    assert quorumlab.load("never").means["never"].tolist() == [0, 1, 0]
+    ran(*SWEEP, "outcomes.odd=size", name="other")
+    assert "define odd differently" in call("compare", "never", "other", columns=400).out

@@ -165,6 +165,8 @@ def test_wrong_values_are_refused_by_the_name_of_their_key(
     for value in wrong_values(KEYS[key]):
         if key in ("uncertainty.factors", "calibrate.factors") and isinstance(value, dict):
             continue  # it is a factor
+        if key == "comparison.where" and isinstance(value, dict):
+            continue  # it is a slice
         point = Point(label="wrong", settings=settings_with(key, value))
         with refused(ConfigurationError, key.removesuffix(".kind"), value):
             plan_runs(NetworkExperiment(), [point])

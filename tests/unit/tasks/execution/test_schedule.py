@@ -115,3 +115,18 @@ def test_batches_of_quick_runs_are_large_and_of_equal_resources():
         waiting.pace.add(point, 0.001, 1)
     batches = [[spec.config.resources.cpus for spec in waiting.take(2).specs] for _ in range(2)]
     assert batches == [[1] * 20, [2] * 20]
+
+
+def test_first_replicates_that_a_slow_worker_returns_still_come_before_second_ones():
+    waiting = Schedule(runs_of(16, 3), 1, checks_seed=True)
+    first, *returned = waiting.take(1).specs
+    assert returned
+    waiting.pace.add(first.point, 0.001, 1)
+    waiting.take_back(returned)
+    order = [first]
+    while waiting:
+        for spec in waiting.take(1).specs:
+            order.append(spec)
+            waiting.pace.add(spec.point, 0.001, 1)
+    assert [spec.replicate for spec in order[:16]] == [0] * 16
+    assert len({spec.run_key for spec in order}) == len(order) == 48
