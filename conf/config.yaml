@@ -28,9 +28,12 @@ points: {}
 # What the study measures; see docs/guides/metrics.md. By default, quorumlab chooses.
 # outcomes: {peak: "max(ill)", rate: dead / size}
 
+# What the study shows; see docs/guides/figures.md. By default, quorumlab chooses.
+# figures: {peaks: {x: beta, y: peak, color: size}}
+
 output:
   tables: true # verdicts, result tables, the report and paper/
-  plots: true
+  plots: true # main: only the first figure and the time courses
   bands: null # true: curves show the spread of the runs; null: only with uncertain inputs
   time: {unit: step, per_step: 1, start: null} # what a step means, such as a day
 

@@ -17,6 +17,7 @@ from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.slices import settings_of_point
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
@@ -39,6 +40,8 @@ def plan_experiment(
     plan = first_plan(config, points)
     for runs in plan.runs.by_point:
         _refuse_certain_timeout(runs.pattern)
+    if config.named_figures:
+        _expect_figures(config, plan)
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan
@@ -57,6 +60,26 @@ def renewed(
         point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base[k]}})
         for point, values in zip(points, each, strict=True)
     ]
+
+
+def _expect_figures(config: ExperimentConfig, plan: Plan) -> None:
+    from quorumlab.sim_core.analysis.comparison.factors import PointResult  # imports NumPy
+    from quorumlab.sim_core.findings.figures.of_study import figures_of
+    from quorumlab.sim_core.findings.figures.roles import expect_drawable
+
+    if config.optimise.factors or config.calibrate.factors:
+        raise ConfigurationError(
+            "a search or a calibration draws its own charts. Leave the figures out", key="figures"
+        )
+    points = [
+        PointResult(point.label, values, {}, point.parts, point.derived)
+        for point, values in zip(plan.points, plan.values, strict=True)
+    ]
+    settings = {
+        point.label: settings_of_point(own.model_dump(mode="json"), point.parts)
+        for point, own in zip(points, plan.configs, strict=True)
+    }
+    expect_drawable(figures_of(config), points, settings)
 
 
 def _refuse_certain_timeout(spec: RunSpec) -> None:

@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_par
 from quorumlab.sim_core.analysis.metric_columns import as_dict
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
+from quorumlab.sim_core.findings.figures.of_study import FiguresFailed
 from quorumlab.sim_core.hashing import content_hash_in_parts
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.records.stored import descriptions
@@ -218,10 +219,15 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 
 
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
-    from quorumlab.sim_core.findings.charts.gallery import resource_curves
+    from quorumlab.sim_core.findings.charts.gallery import main_charts, resource_curves
 
-    yield from outcome.conclusion.charts(steps_source(session))
-    if outcome.effort.executions:
+    found, is_main = outcome.conclusion, session.config.output.plots == "main"
+    sections = found.charts(steps_source(session))
+    try:
+        yield from main_charts(sections) if is_main and not found.figure_files else sections
+    except FiguresFailed as error:  # the results and the other figures are still written
+        session.warn(str(error))
+    if outcome.effort.executions and not (is_main or found.figure_files):
         history = read_resources(session.folder)
         if len(history) >= MIN_SAMPLES_OF_CURVE:
             yield APPENDIX, {"resources": resource_curves(history)}

@@ -97,7 +97,9 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
 
     points = [point | {"settings": moved(point["settings"])} for point in experiment.points]
     points = [
-        point | {"values": project.paths.removed(point.get("values", {}))} for point in points
+        point
+        | {key: project.paths.removed(point[key]) for key in ("values", "derived") if key in point}
+        for point in points
     ]
     validation = project.paths.removed(experiment.validation)
     changed = {"config": moved(experiment.config), "points": points, "validation": validation}

@@ -20,7 +20,7 @@ from typing import Any
 
 import typer
 
-from quorumlab.flows.cli import experiments, job, project, results, services, speed
+from quorumlab.flows.cli import experiments, job, plot, project, results, services, speed
 from quorumlab.flows.cli.application import app
 from quorumlab.flows.cli.data import data_app
 from quorumlab.flows.cli.library_errors import describe
@@ -31,7 +31,7 @@ from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, expect_unix
 
-MODULES = (experiments, job, project, results, speed, services)
+MODULES = (experiments, job, project, results, plot, speed, services)
 """Importing them adds their commands."""
 app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
 

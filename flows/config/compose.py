@@ -36,6 +36,7 @@ from quorumlab.flows.config.offered_intervention import say_if_only_offered
 from quorumlab.flows.config.overrides import as_name, for_hydra, override_value, refuse_hostile
 from quorumlab.flows.config.points import (
     StudyPoints,
+    first_settings,
     points_of,
     scenarios_of,
     with_shared_points_once,
@@ -278,8 +279,15 @@ def _base(
             load_values(config_name, first)
     try:
         return load_values(config_name, common)
-    except ConfigurationError:
-        study = read_values(config_name, first)[1] | dict(added)
+    except ConfigurationError as error:
+        with explained(first):
+            study = checked_points(
+                unresolved(config_name, first).values.get("points") or {}
+            ) | dict(added)
+        if study and "Interpolation key" in str(
+            error
+        ):  # only the points set the key that it refers to
+            return load_values(config_name, [*first, *first_settings(study)])
         # The model may not be imported without the variables that the points set.
         variables = [w for w in next(iter(study.values()), []) if key_of(w).startswith(ENV_SET)]
         variables = expand(list(map(for_hydra, variables)))[0]

@@ -106,7 +106,7 @@ def with_needed_interpolations(
         settings = {key: part for key, part in point.settings.items() if key != INTERPOLATIONS}
         if own := needed_interpolations(base | point.settings, keys):
             settings[INTERPOLATIONS] = own
-        derived = tuple((base | point.settings).get(INTERPOLATIONS, {}).get("texts", ()))
+        derived = tuple((base | point.settings).get(INTERPOLATIONS, {}).get("texts", {}).items())
         found.append(point.model_copy(update={"settings": settings, "derived": derived}))
     return config.model_copy(update={INTERPOLATIONS: of_base}), found
 

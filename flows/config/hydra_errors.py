@@ -100,7 +100,14 @@ def _describe_hydra(error: Exception) -> str:
     text = _text_of(error)
     if isinstance(error, OmegaConfBaseException) and error.full_key:
         text = text.rpartition("FormulaError raised while resolving interpolation: ")[2]
-        return f"{error.full_key}: {shortened(text.partition(' full_key:')[0], MAX_MESSAGE)}"
+        reason = shortened(text.partition(" full_key:")[0], MAX_MESSAGE)
+        lacking = re.match(r"Interpolation key '(parameters\..*)' not found", reason)
+        advice = (
+            f". A model's defaults cannot be referred to, so also set {lacking[1]}"
+            if lacking
+            else ""
+        )
+        return f"{error.full_key}: {reason}{advice}"
     if plugin := re.search(r"Could not find '(hydra/(launcher|sweeper))/", text):
         return f"{plugin[1]}: {hydra_advice(plugin[1])}"
     if (unknown := UNKNOWN_KEY.search(text)) is not None:

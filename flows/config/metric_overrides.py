@@ -6,7 +6,7 @@ import re
 
 KEYS = re.compile(
     r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
-    r"|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
+    r"|figures(\.[^.]+(\.[xy])?)?|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
 )
 OUTCOME = re.compile(r"\+*outcomes\..+")
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"

@@ -88,7 +88,9 @@ def scenarios_of(
             words = (label_of(short.get(word, word), later) for word in (*variant.swept, *own))
             label = "_".join(filter(None, [variant.name, *words])) or "+".join(of_sweep)
             if not label and not own:
-                continue
+                if len(sweeps) == 1:  # the configuration is the only point
+                    continue
+                label = "base"
             overrides = [*sweep, *variant.overrides]
             with in_point(variant.name):
                 composed = experiment_config(load_values(config_name, overrides)[0])
@@ -130,6 +132,12 @@ def _variants(name: str, typed: Sequence[str]) -> Iterator[_Variant]:
     shared = set(combinations[0]).intersection(*combinations)
     for own in combinations:
         yield _Variant(name, own, [word for word in own if word not in shared])
+
+
+def first_settings(study: Mapping[str, list[str]]) -> list[str]:
+    """Return the overrides of a study's first point, without its design."""
+    first = next(_variants(*next(iter(study.items()))))
+    return [word for word in first.overrides if not is_within(key_of(word), ["design"])]
 
 
 def points_of(

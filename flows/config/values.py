@@ -37,6 +37,7 @@ from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups, note_file
 from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
+from quorumlab.sim_core.config.figures import SECTION as FIGURES
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
@@ -165,10 +166,12 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     known.remove(INTERPOLATIONS)  # users cannot set it
     if values["model"] == "external" and SECTION in values:
         _drop_variable_named_intervention(values, config_name, overrides)
-    # Up to 0.6.0, `outcomes` was free as a name for a user's own variable. It still is, if used so.
-    is_setting = OUTCOMES in load_model(values["model"]).settings.model_fields
-    if OUTCOMES in values and not is_setting and _is_referred_to(OUTCOMES, overrides, is_top=True):
-        del values[OUTCOMES]
+    # Up to 0.6.0, these were free as names for a user's own variables. They still are, if used so.
+    for key in (values.keys() & {OUTCOMES, FIGURES}) - load_model(
+        values["model"]
+    ).settings.model_fields.keys():
+        if _is_referred_to(key, overrides, is_top=True):
+            del values[key]
     for key in [key for key in values if key not in known]:
         if key == "hydra" or _is_referred_to(key, overrides):
             # If `hydra` has variables that this model does not get, `check_variables` says so.

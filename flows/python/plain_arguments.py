@@ -83,7 +83,7 @@ class Arguments:
         """Return factors in which a plain name stands for a parameter of the user's model."""
         if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
             return factors
-        own = {*ExternalExperiment.model_fields, *groups()} - {"outcomes"}
+        own = {*ExternalExperiment.model_fields, *groups()} - {"outcomes", "figures"}
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:
             own.remove("intervention")  # a model may have a parameter of that name

@@ -6,13 +6,17 @@ metric, such as `"wait"`. The chart comes first if both exist. `y="wait"` always
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures.of_study import source_of, within
 from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -29,6 +33,8 @@ class ResultCharts:
     state: str
     _results: ExperimentResults
     _conclude: Callable[[], Findings]
+    _history: History
+    config: ExperimentConfig
 
     def _chart_called(self, name: str | None) -> alt.TopLevelMixin:
         names = []
@@ -36,7 +42,7 @@ class ResultCharts:
             if name in (None, each):
                 return chart
             names.append(each)
-        metrics = metric_names((self._conclude().outcomes or self._results).records)
+        metrics = self._metrics()
         if name in metrics:
             return self._chart_of(name)
         if name is not None and (found := self._chart_without_a_file(name)) is not None:
@@ -48,24 +54,34 @@ class ResultCharts:
             f"or a metric: {listed(metrics)}"
         )
 
-    def _chart_of(
-        self,
-        metric: str | None,
-        x: str | None = None,
-        color: str | None = None,
-        panels: Sequence[str] = (),
-    ) -> alt.TopLevelMixin:
+    def _metrics(self) -> list[str]:
+        return metric_names((self._conclude().outcomes or self._results).records)
+
+    def _drawn(self, figure: Figure) -> alt.TopLevelMixin:
+        """Return the chart that a figure describes."""
+        from quorumlab.sim_core.findings.figures.draw import draw
+
+        found, history = self._conclude(), self._history
+        if not found.is_sample:
+            raise UserError(
+                f"{self.name} has no factors to draw results over. Name one of its charts"
+            )
+        source = source_of(
+            found, history.results, history.ledger, self.config, lambda _: [history.results.steps]
+        )
+        try:
+            return draw(within(figure, self.config.comparison.where), source)
+        finally:
+            history.ledger.dispose()
+
+    def _chart_of(self, metric: str) -> alt.TopLevelMixin:
         """Return a metric over the factors. If there are none, return its values at each point."""
         from quorumlab.sim_core.findings.charts.points import intervals
         from quorumlab.sim_core.findings.charts.theme import Colours
 
         views = self._conclude().views
         if views is not None:
-            return views().chosen(metric, x, color, panels)
-        if metric is None or x or color or panels:
-            raise UserError(
-                f"{self.name} has no factors to draw results over. Leave out x, color and facet"
-            )
+            return views().best_chart(metric)
         finished = [run for run in self._results.records if run.state == State.FINISHED]
         if not finished:
             raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
@@ -73,7 +89,10 @@ class ResultCharts:
         return intervals(finished, [metric], Colours(self._results.labels))
 
     def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
-        for _, charts in self._conclude().charts(lambda _: [self._results.steps]):
+        # A study's figure may show other points than the slice that has been loaded.
+        found = self._conclude()
+        results = self._history.results if found.figure_files else self._results
+        for _, charts in found.charts(lambda _: [results.steps]):
             yield from ((for_file(name, charts), chart) for name, chart in charts.items())
 
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:

@@ -20,6 +20,7 @@ from quorumlab.sim_core.analysis.series import expect_named, stored_series, with
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
@@ -28,6 +29,7 @@ from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.choice import for_reading, method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.runs.slices import Where, conditions_of
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 if TYPE_CHECKING:
@@ -115,9 +117,13 @@ class Results(RunData, ResultCharts):
         *,
         metric: str | None = None,
         x: str | None = None,
-        y: str | None = None,
-        color: str | None = None,
+        y: str | Sequence[str] | None = None,
+        color: str | Sequence[str] | None = None,
         facet: str | Sequence[str] | None = None,
+        where: Where | None = None,
+        relative_to: Where | None = None,
+        kind: str | None = None,
+        log: str | Sequence[str] | None = None,
     ) -> alt.TopLevelMixin:
         """Return an Altair chart, which you can change, combine and save.
 
@@ -125,10 +131,16 @@ class Results(RunData, ResultCharts):
             name: A metric, or a chart by the name of its file in `plots/`, such as `"intervals"`.
                 By default the chart of the answer.
             metric: The same as `y`.
-            x: The factor on the horizontal axis. Factors without a role are averaged.
-            y: The metric to draw over the factors.
-            color: The factor that gives each curve its colour.
+            x: A factor, `"step"` or another outcome. Factors without a role are averaged.
+            y: An outcome, an expression, a series or a formula, or a list of them.
+            color: The factors that give each curve its colour, or `"part"`. In a heat map, the rows.
             facet: The factor that makes panels, or two for their columns and rows.
+            where: The values of the points to draw, such as `{"loss": 0.5}`.
+            relative_to: The values of the control. Each run is divided by the control's run with
+                the same seed.
+            kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. By default what suits the
+                other arguments.
+            log: The logarithmic axes: `"x"`, `"y"` or `"both"`.
 
         Raises:
             UserError: there is no such chart, metric or factor. The message lists those that there are.
@@ -140,16 +152,28 @@ class Results(RunData, ResultCharts):
         """
         from quorumlab.flows.python.notebook.charts import for_caller
 
-        if not (metric or x or y or color or facet):
+        fields = {"x": x, "color": color, "facet": facet, "kind": kind, "log": log}
+        fields = {key: value for key, value in fields.items() if value}
+        slices = {
+            k: conditions_of(v)
+            for k, v in {"where": where, "relative_to": relative_to}.items()
+            if v
+        }
+        if not (metric or y or fields or slices):
             return for_caller(self._chart_called(name))
-        named = list(dict.fromkeys(each for each in (name, metric, y) if each))
+        given = (
+            each if isinstance(each, str) else tuple(each) for each in (name, metric, y) if each
+        )
+        named = list(dict.fromkeys(given))
         if len(named) > 1:
             raise UserError(
-                f"plot draws one metric or chart, but got {listed(named)}. To put charts side by "
+                f"plot draws one metric or chart, but got {listed(list(map(str, named)))}. To put charts side by "
                 "side, join them with |"
             )
-        panels = [facet] if isinstance(facet, str) else list(facet or ())
-        return for_caller(self._chart_of(next(iter(named), None), x, color, panels))
+        figure = validated(Figure, {**fields, **slices, "y": next(iter(named), None)})
+        if not (fields or slices) and len(figure.y) == 1 and figure.y[0] in self._metrics():
+            return for_caller(self._chart_of(figure.y[0]))
+        return for_caller(self._drawn(figure))
 
     @property
     def trials(self) -> pd.DataFrame:

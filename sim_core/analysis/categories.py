@@ -76,6 +76,12 @@ def share_outcomes(runs: Sequence[RunRecord]) -> Iterator[Outcome]:
             yield Outcome(share, share, Statistic.SHARE, words, "share of runs")
 
 
+def shares_of_category(runs: Iterable[RunRecord], name: str) -> list[str]:
+    """Return the share of each value of a category, such as `state=consensus`."""
+    values = (categories_of(run).get(name) for run in runs)
+    return [f"{name}={value}" for value in dict.fromkeys(values) if value is not None]
+
+
 def _values_of(runs: Iterable[RunRecord], name: str) -> list[str]:
     """Return the values of a category in order of first appearance, and at most one too many."""
     values: dict[str, None] = {}

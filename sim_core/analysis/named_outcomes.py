@@ -139,17 +139,29 @@ def _operand(run: RunRecord, outcomes: RunMetrics, name: str) -> Number | None:
     threshold = parse_threshold(name)
     if threshold is not None and threshold.metric in outcomes:  # such as `missing(peak)`
         return threshold.evaluate(outcomes[threshold.metric])
-    value = _setting(run, name)
+    value = setting_of(run, name)
     return value if isinstance(value, int | float) else None
 
 
-def _setting(run: RunRecord, name: str) -> object:
+def setting_of(run: RunRecord, name: str) -> object:
     """Return the setting of a run that a name stands for, or `ABSENT`."""
     if name == STEPS:  # no run key covers it
         return run.horizon
     settings = {**run.config, DRAWN: run.drawn} if run.drawn else run.config
     values = (stored_setting(settings, key) for key in (f"parameters.{name}", name))
     return next((value for value in values if value is not ABSENT), ABSENT)
+
+
+def is_numeric_setting(runs: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a name stands for a setting that is a number at some point."""
+    examples = {run.label: run for run in runs}.values()
+    return any(isinstance(setting_of(run, name), int | float) for run in examples)
+
+
+def with_formulas(runs: Sequence[RunRecord], formulas: Mapping[str, Formula]) -> list[RunRecord]:
+    """Return runs, which have all operands, with a metric for each formula."""
+    reasons = Counter[tuple[str, str]]()
+    return with_metrics(runs, lambda run: _evaluated(formulas, run, reasons) if run.metrics else {})
 
 
 def _name_taken(name: str) -> Doubt:
@@ -186,7 +198,7 @@ def expect_outcomes(
         for operand in _formula(definition, known).operands:
             if (operand in known and operand != name) or _series_in(operand) in unseen:
                 continue
-            settings = [_setting(run, operand) for run in points]
+            settings = [setting_of(run, operand) for run in points]
             if any(isinstance(each, int | float) for each in settings):
                 continue
             if any(each is not ABSENT for each in settings):

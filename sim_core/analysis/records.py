@@ -44,7 +44,7 @@ class PointOrigin(NamedTuple):
     """How a point was made, as `Point` records it."""
 
     parts: tuple[str, ...] = ()
-    derived: tuple[str, ...] = ()
+    derived: tuple[tuple[str, str], ...] = ()
 
     @property
     def part(self) -> str:
@@ -162,6 +162,12 @@ def part_column(records: Sequence[RunRecord], taken: Container[str]) -> str | No
     return PART if PART not in taken else f"study.{PART}"
 
 
+def settings_by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
+    """Return the `settings_of_point` of each point."""
+    examples = {record.label: record for record in records}.items()
+    return {label: settings_of_point(run.config, run.origin.parts) for label, run in examples}
+
+
 def records_where(records: Sequence[RunRecord], where: Where) -> Sequence[RunRecord]:
     """Return the runs of the points in a slice.
 
@@ -170,9 +176,7 @@ def records_where(records: Sequence[RunRecord], where: Where) -> Sequence[RunRec
     """
     if not where:
         return records
-    examples = {record.label: record for record in records}.items()
-    points = {x: settings_of_point(run.config, run.origin.parts) for x, run in examples}
-    labels = set(selected(points, where))
+    labels = set(selected(settings_by_label(records), where))
     return [record for record in records if record.label in labels]
 
 

@@ -255,7 +255,7 @@ class _OfPoint(NamedTuple):
 
 def _origin_of(experiment: Experiment, point: int) -> PointOrigin:
     stored = experiment.points[point] if point < len(experiment.points) else {}
-    return PointOrigin(*(tuple(stored.get(name, ())) for name in PointOrigin._fields))
+    return PointOrigin(tuple(stored.get("parts", ())), tuple(map(tuple, stored.get("derived", ()))))
 
 
 def _settings_of(experiment: Experiment, point: int) -> dict[str, Any]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import operator
 import re
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self, TypeVar
@@ -18,6 +19,8 @@ from quorumlab.sim_core.config.design import (
     OptimiseConfig,
     UntilConfig,
 )
+from quorumlab.sim_core.config.figures import SECTION as FIGURES
+from quorumlab.sim_core.config.figures import Figure, Figures
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
 from quorumlab.sim_core.config.outcomes import SECTION as OUTCOMES
 from quorumlab.sim_core.config.outcomes import Outcomes, definitions_in
@@ -213,8 +216,8 @@ class OutputConfig(Frozen):
     tables: bool = True
     """Whether quorumlab computes verdicts and sensitivity indices, and writes the result tables,
     the report and `paper/`."""
-    plots: bool = True
-    """Whether quorumlab writes plots."""
+    plots: bool | Literal["main"] = True
+    """Whether quorumlab writes plots. `main` writes only the first figure and the time courses."""
     bands: bool | None = None
     """Whether curves show the median of the runs with their 50 % and 95 % bands, and quorumlab
     reports when two curves differ. The default is true if the experiment has uncertain inputs."""
@@ -345,6 +348,15 @@ class ExperimentConfig(ModelSettings):
     is an expression, a numeric parameter, or arithmetic between these, and may end in `:higher` or
     `:lower`. By default, quorumlab chooses the outcomes."""
 
+    figures: Figures = Field({}, exclude_if=operator.not_)
+    """The charts of the study, by name, such as `{peaks: {x: beta, y: peak, color: size}}`. If you name
+    any, quorumlab draws only these."""
+
+    @property
+    def named_figures(self) -> Mapping[str, Figure]:
+        """The setting `figures`. A plug-in may have a setting of that name."""
+        return {} if FIGURES in self.settings.model_fields else self.figures
+
     @property
     def named_outcomes(self) -> dict[str, Definition]:
         """The formula and direction of each of `outcomes`. A plug-in may have a setting of that name."""
@@ -401,7 +413,7 @@ def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
     Raises:
         ConfigurationError: the model uses a key that every experiment has.
     """
-    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"} - {OUTCOMES}
+    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"} - {OUTCOMES, FIGURES}
     taken = sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common)
     if taken:
         raise ConfigurationError(

@@ -104,6 +104,8 @@ class Findings:
     outcomes: ExperimentResults | None = None
     """The runs and the means of the points with the outcomes that the answer is about, named or chosen.
     Every output that shows numbers of points reads them here. None if the metrics stand for themselves."""
+    figure_files: Sequence[str] = ()
+    """The pictures of the figures that the study names."""
 
     @property
     def headline(self) -> Sequence[Statement]:

@@ -40,6 +40,7 @@ from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.interventions import change_steps
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, records_where
 from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings, Section
 from quorumlab.sim_core.findings.point_tables import (
     NUMBERED,
@@ -90,7 +91,12 @@ def compared(
         records, intervals = with_stored_outcomes(ledger, records), ()
     if question.where:  # after the choice of outcomes, so that all slices have the same
         records, intervals = records_where(records, question.where), ()
-        labels = list(dict.fromkeys(record.label for record in records))
+        every, labels = labels, list(dict.fromkeys(record.label for record in records))
+        if question.baseline in {*every} - {*labels}:
+            raise UserError(
+                f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
+                "Choose another baseline, or another slice with --where"
+            )
     report = compare(records, labels, question)
     if question.with_bands:
         from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas

@@ -19,6 +19,7 @@ from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_PANELS, Response, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.joining import conditions_of_block
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 
@@ -143,26 +144,25 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
 
 
 def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
-    """Return a row for each block of each factor, with the means at its two ends."""
+    """Return a row for each group of lines that may be averaged, with the means at its two ends."""
+    surface = first.surface
     curves = [
-        (curve, block)
+        curve
         for axis in sweep.axes(first)
-        for block in first.blocks
-        if axis in block.axes
-        if (curve := block.surface.curve(axis, np.ones(len(block.surface.codes), dtype=bool)))
+        if surface is not None
+        for cells in balanced_groups(surface.codes, axis)
+        if (curve := surface.curve(axis, np.isin(np.arange(len(surface.codes)), cells)))
     ]
-    means = [(curve.means.values * block.surface.scale).tolist() for curve, block in curves]
+    means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]
     every = [value for own in means for value in own]
     form = number_format(every)
     rows = []
-    for (curve, block), values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
-        others = [
-            other.surface.codes
-            for other in first.blocks
-            if curve.axis in other.axes
-            if other is not block
-        ]
-        conditions = conditions_of_block(block, others, curve.axis) if others else []
+    for curve, values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
+        codes, factors = curve.surface.codes, sweep.layout.factors
+        others = [codes[c.cells] for c in curves if c.axis == curve.axis and c is not curve]
+        conditions = (
+            conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
+        )
         where = " and ".join(condition_in_words(sweep.layout, each) for each in conditions)
         line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
         ends = [f"{values[k]:z{form}} at {curve.factor.text(curve.levels[k])}" for k in (0, -1)]

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
 from quorumlab.sim_core.analysis.run_warnings import last_value_doubts
+from quorumlab.sim_core.findings.figures.of_study import with_figures
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
@@ -28,6 +29,7 @@ def findings_of(method: Method, so_far: History) -> Findings:
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"
         message = "{subjects} has not ended, so its answer may change"
         warnings.insert(0, Doubt(UNFINISHED, message, (name,), advice))
+    found = with_figures(found, so_far.results, so_far.ledger, method.config)
     return replace(found, warnings=tuple(warnings), is_sample=method.traits.is_sample)
 
 

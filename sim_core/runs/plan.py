@@ -83,8 +83,8 @@ class Point(Frozen):
     """Complete top-level sections that replace those of the base."""
     parts: tuple[str, ...] = Field((), exclude_if=operator.not_)
     """The parts that have this point, if its study has parts."""
-    derived: tuple[str, ...] = Field((), exclude_if=operator.not_)
-    """The keys whose values are interpolations. They follow other settings, and so are no factors."""
+    derived: tuple[tuple[str, str], ...] = Field((), exclude_if=operator.not_)
+    """The keys that are interpolations, each with its text. They follow other settings, and so are no factors."""
 
     @classmethod
     def from_stored(cls, stored: Mapping[str, Any]) -> Point:

@@ -65,7 +65,7 @@ def selected(
     labels = list(points)
     for name, asked in conditions_of(where).items():
         if not any(name in own for own in points.values()):
-            expect_known("factor", [name], _factors(points), key)
+            expect_known("factor", [name], factor_names(points), key)
         levels = _levels(points, name)
         wanted = [level for value in asked for level in _matches(name, value, levels, key)]
         labels = [x for x in labels if any(_is_among(v, wanted) for v in _values(points[x], name))]
@@ -76,6 +76,14 @@ def selected(
             key=key,
         )
     return labels
+
+
+def is_in_slice(settings: Mapping[str, Any], where: Where) -> bool:
+    """Return whether a point has one of the given values of each factor."""
+    return all(
+        name in settings and any(_equal_levels(value, _values(settings, name)) for value in asked)
+        for name, asked in conditions_of(where).items()
+    )
 
 
 def conditions_of(where: Where, prefix: str = "") -> dict[str, list[Any]]:
@@ -133,7 +141,8 @@ def _levels(points: Mapping[str, Mapping[str, Any]], name: str) -> list[Any]:
     return list({repr(value): value for value in every}.values())
 
 
-def _factors(points: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def factor_names(points: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the plain names of the settings in which points differ."""
     names = dict.fromkeys(name for own in points.values() for name in own)
     plain = (name for name in names if plain_name(name) == name and name != f"study.{PART}")
     return [name for name in plain if len(_levels(points, name)) > 1]
@@ -143,7 +152,7 @@ def _is_among(value: Any, levels: Sequence[Any]) -> bool:
     return any(type(value) is type(level) and value == level for level in levels)
 
 
-def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any]:
+def _equal_levels(value: Any, levels: Sequence[Any]) -> list[Any]:
     """Return the levels that a value stands for."""
     number = _as_number(value)
     numbers = [level for level in levels if type(level) in (int, float)]
@@ -159,8 +168,17 @@ def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any
     if not found and not math.isnan(number):  # as a table has rounded it
         rounded = [x for x in numbers if any(float(f"{x:.{n}g}") == number for n in range(3, 10))]
         found = rounded if len(rounded) == 1 else []
+    return found
+
+
+def _matches(name: str, value: Any, levels: Sequence[Any], key: str) -> list[Any]:
+    """Return the `_equal_levels`, or raise an error that names the nearest level."""
+    found = _equal_levels(value, levels)
     if found:
         return found
+    number = _as_number(value)
+    numbers = [level for level in levels if type(level) in (int, float)]
+    text = _shown(value)
     shown = list(dict.fromkeys(map(_shown, levels)))
     near = similar_names(text, shown)
     if numbers and not math.isnan(number):

@@ -9,7 +9,12 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.records import (
+    RunRecord,
+    meanings_of,
+    metric_names,
+    settings_by_label,
+)
 from quorumlab.sim_core.analysis.references import Held
 from quorumlab.sim_core.analysis.regression import Older, Regression, compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, shared_units
@@ -24,6 +29,7 @@ from quorumlab.sim_core.metrics.outcomes import Outcome
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.slices import Where, is_in_slice
 from quorumlab.sim_core.text.messages import shortened
 
 
@@ -47,11 +53,12 @@ def changes_since(
     question: Question,
     held: Sequence[Held] = (),
     kept: Sequence[Outcome] = (),
+    where: Where | None = None,
 ) -> Changes:
     """Compare the runs of an experiment with those of an old one, in today's units and metrics.
 
     The results of the old one that are `held` are taken from the experiments that they name. The `kept`
-    outcomes are compared whichever others are chosen.
+    outcomes are compared whichever others are chosen. `where` is the slice that `after` is of.
     """
     names = list(dict.fromkeys([old, *(each.night for each in held)]))
     units, meanings = shared_units(ledger, [new, *names]), meanings_of(after)
@@ -60,6 +67,8 @@ def changes_since(
         n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined).records
         for n in names
     }
+    if where:
+        earlier[old] = _in_slice(earlier[old], where)
     if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
         after, earlier = _with_same_outcomes(ledger, after, earlier, kept)
     before, both = earlier[old], (find_experiment(ledger, old), find_experiment(ledger, new))
@@ -75,6 +84,13 @@ def changes_since(
     of_units = list(units.warnings())
     answer = replace(findings.answer, notes=(*findings.answer.notes, *of_units))
     return Changes(causes, found, replace(findings, answer=answer), before, of_units)
+
+
+def _in_slice(runs: list[RunRecord], where: Where) -> list[RunRecord]:
+    """Return the old runs of a slice. If there are none, a setting has changed, and any may be a partner."""
+    points = settings_by_label(runs)
+    labels = {label for label, settings in points.items() if is_in_slice(settings, where)}
+    return [run for run in runs if run.label in labels] or runs
 
 
 def _with_same_outcomes(

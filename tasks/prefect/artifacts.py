@@ -9,6 +9,7 @@ import logging
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import httpx
@@ -29,6 +30,7 @@ from quorumlab.tasks.report.markdown import findings_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
+MAX_FIGURES = 6
 MAX_VERDICTS, MAX_FIGURE_BYTES = 500, 500_000
 MAX_SENTENCES, MAX_PROBLEMS = 20, 200
 MAX_COLUMNS = 4
@@ -121,7 +123,7 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         keep_for_programs("warnings", text, f"{name}: doubts about the results")
     if outcome.effort.executor:
         count += f". Simulated by {outcome.effort.executor}"
-    parts = [f"# {name}", f"{count}.", found]
+    parts = [f"# {name}", f"{count}.", found, *_further_figures(outcome)]
     if lost := [record for record in outcome.results.records if record.state != "finished"]:
         problems = _problems(lost[:MAX_PROBLEMS])
         text = "\n".join(["# Runs without a result", *problems])
@@ -141,9 +143,21 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
 
 def inline_figure(outcome: Outcome) -> str:
     """Return the answer's picture as an address that holds it, since Prefect serves no files."""
-    if outcome.figure is None or outcome.figure.stat().st_size > MAX_FIGURE_BYTES:
+    return "" if outcome.figure is None else _as_address(outcome.figure)
+
+
+def _as_address(picture: Path) -> str:
+    if not picture.is_file() or picture.stat().st_size > MAX_FIGURE_BYTES:
         return ""
-    return f"data:image/png;base64,{base64.b64encode(outcome.figure.read_bytes()).decode()}"
+    return f"data:image/png;base64,{base64.b64encode(picture.read_bytes()).decode()}"
+
+
+def _further_figures(outcome: Outcome) -> Iterator[str]:
+    """Yield the first figures of a study besides that of its answer. Prefect stores an artifact whole."""
+    for name in outcome.conclusion.figure_files[1:MAX_FIGURES] if outcome.folder else ():
+        address = _as_address(Path(outcome.folder or "", name))
+        if address:
+            yield f"![{for_markdown(Path(name).stem)}]({address})"
 
 
 def _tables(found: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:

@@ -2,7 +2,7 @@
 "use strict";
 (() => {
   const page = JSON.parse(document.getElementById("views").textContent);
-  const [form, figure, tip] = ["controls", "view", "tip"].map((id) => document.getElementById(id));
+  const [form, figure] = ["controls", "view"].map((id) => document.getElementById(id));
   const roles = ["x", "color", "columns", "rows"].map((name) => form.elements[name]);
   const { metric: metricChoice, map: mapChoice } = form.elements;
   let drawn = Promise.resolve();
@@ -18,16 +18,19 @@
     const parts = {
       x: x.x, bin: x.bin, effect: x.effect, across: x.across, group: x.group, is_on_line: x.is_on_line,
       color: colour.color, dash: colour.dash, down: colour.down, offset: colour.offset,
-      axis: metric.axis, scale: metric.scale, ticks: metric.ticks, format: metric.format,
+      axis: metric.axis, scale: metric.scale, ticks: metric.ticks, shades: metric.shades, format: metric.format,
       runs_opacity: metric.runs_opacity, mean_opacity: metric.mean_opacity,
       keys: used.flatMap((factor) => factor.keys),
       tooltip: [...used.map((factor) => factor.tooltip), ...metric.tooltip],
       is_labelled: x.is_small && colour.is_small && !panels.length ? "isValid(datum.mean)" : "false",
     };
     if (view.kind === "curves") parts.keys.push(x.group);
-    const hidden = view.kind === "map" ? page.factors : x.partners.map((k) => page.factors[k]);
-    const others = hidden.filter((f) => !used.includes(f)).map((f) => f.name).join(", ");
-    const note = others ? `mean over ${others}` : metric.notes[view.kind];
+    const names = (places) => places.map((k) => page.factors[k].name).join(", ");
+    const hidden = x.partners.filter((k) => !used.includes(page.factors[k]));
+    const averaged = hidden.filter((k) => x.averaged.includes(k) || view.kind === "map");
+    const apart = hidden.filter((k) => !averaged.includes(k));
+    let note = averaged.length ? `mean over ${names(averaged)}` : metric.notes[view.kind];
+    if (apart.length) note += `; apart for each ${names(apart)}`;
     const kind = view.kind === "curves" ? x.curves : view.kind;
     const text = kind === "map" ? metric.map_title : metric.title;
     const { layer, transform } = JSON.parse(JSON.stringify(page.templates[kind]), (_, value) =>
@@ -47,12 +50,17 @@
     return page.cells.label.map((_, k) => Object.fromEntries(columns.map(([name, all]) => [name, all[k]])));
   }
 
-  function showTip(_handler, event, _item, lines) {
-    tip.hidden = !lines;
-    if (!lines) return;
-    tip.textContent = Object.entries(lines).map(([name, value]) => `${name}: ${value}`).join("\n");
-    tip.style.left = `${Math.min(event.clientX + 12, innerWidth - tip.offsetWidth - 20)}px`;
-    tip.style.top = `${event.clientY + 12}px`;
+  function showCommand(metric, view) {
+    const line = document.getElementById("command");
+    if (!line) return;
+    const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`);
+    const option = (flag, value) => `--${flag}${value.startsWith("-") ? "=" : " "}${quoted(value)}`;
+    const of = (flag, k) => (k === null ? [] : option(flag, page.factors[k].name));
+    const code = line.querySelector("code");
+    const words = [of("x", view.x), option("y", metric.name), of("color", view.color)];
+    words.push(view.panels.map((k) => of("facet", k)), view.kind === "map" ? "--kind heatmap" : []);
+    code.textContent = [code.dataset.start, ...words.flat()].join(" ");
+    line.hidden = false;
   }
 
   async function draw(before) {
@@ -60,13 +68,11 @@
     mapChoice.disabled = color === null;
     const kind = !page.is_grid ? "scatter" : mapChoice.checked && color !== null ? "map" : "curves";
     const metric = page.metrics[metricChoice.value];
-    const spec = specification(metric, { kind, x, color, panels: panels.filter((k) => k !== null) });
+    const view = { kind, x, color, panels: panels.filter((k) => k !== null) };
+    const spec = specification(metric, view);
+    showCommand(metric, view);
     before?.finalize();
-    const result = await vegaEmbed(figure, { ...spec, data: { values: rowsOf(metric) } }, {
-      config: { ...page.config, background: null },
-      mode: "vega-lite", renderer: "svg", tooltip: showTip,
-      actions: false, defaultStyle: false, ast: true,
-    });
+    const result = await embedChart(figure, { ...spec, data: { values: rowsOf(metric) } }, page.config);
     figure.setAttribute("aria-label", `${spec.title.text}: ${spec.title.subtitle}`);
     if (page.is_grid) document.getElementById("lead")?.remove();
     return result;

@@ -1,13 +1,15 @@
 """Write the results of an experiment as a self-contained HTML page.
 
-Charts are SVG. Only the chart that the reader controls needs scripts, because Vega adds 0.9 MB. The
-page allows its two scripts by their hashes, and Vega interprets expressions without `eval`.
+Charts are SVG. Only the chart that the reader controls needs Vega, which adds 0.9 MB. The
+page allows its scripts by their hashes, and Vega interprets expressions without `eval`.
 """
 
 from __future__ import annotations
 
 import base64
 import hashlib
+import json
+import shlex
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -22,12 +24,12 @@ from quorumlab.sim_core.analysis.comparison.explanations import (
 )
 from quorumlab.sim_core.analysis.comparison.factors import point_results
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
-from quorumlab.sim_core.analysis.comparison.sweeps.effect import OUTCOMES
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.charts.browser import vega_script
+from quorumlab.sim_core.findings.figures.of_study import FIGURES
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
@@ -40,6 +42,7 @@ if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
     from jinja2 import Template
 
     from quorumlab.sim_core.findings.charts.gallery import Gallery
+    from quorumlab.sim_core.findings.charts.theme import Drawing
     from quorumlab.sim_core.ledger.tables import Experiment
 
 MAX_SENTENCES = 12
@@ -60,6 +63,8 @@ class ReportData:
     methods: Methods | None = None
     reading: Sequence[str] = ()
     """How another program's table was read."""
+    plot_command: str = ""
+    """The beginning of a command that draws a chart of these runs."""
 
 
 def report_data(
@@ -74,7 +79,10 @@ def report_data(
     counts = sum(record.state == State.FINISHED for record in records), len(records)
     origin = origin_of(experiment, config, workspace, counts)
     methods = methods_of(found, records, config, origin)
-    return ReportData(experiment.name, [origin], results.labels, records, found, methods)
+    command = shlex.join(["quorumlab", "plot", experiment.name])
+    return ReportData(
+        experiment.name, [origin], results.labels, records, found, methods, (), command
+    )
 
 
 @cache
@@ -99,14 +107,14 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
 
 
 def report_page(subject: ReportData, pictures: Gallery) -> str:
-    """Return the page: the answer, its picture and the warnings, then settings, tables and methods."""
+    """Return the page: the answer with its picture, the figures, the explorer and the points. All else is folded."""
     found = subject.findings
     report = (
         found.comparison.of_outcomes if found.comparison and found.comparison.comparisons else None
     )
     has_settings = report is not None or not are_numbered(subject.labels)
     first_runs = list({record.label: record for record in subject.records}.values())
-    style = (FOLDER / "report.css").read_text("utf-8")
+    style = _file("report.css")
     if pictures:
         from quorumlab.sim_core.findings.charts.theme import dark_style
 
@@ -115,16 +123,21 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     appendix = sections.pop(APPENDIX, [])
     lead = next(iter(sections.values())).pop(0) if sections else None
     is_sweep = found.comparison is not None and found.comparison.is_sweep
-    has_factors = found.views is not None and "Factors" in pictures
+    has_factors = "Factors" in pictures or FIGURES in pictures
     views = found.views().for_page() if found.views and has_factors else None
-    scripts = [vega_script(), (FOLDER / "explorer.js").read_text("utf-8")] if views else []
+    scripts = [vega_script(), _file("embed.js"), _file("explorer.js")] if views else []
+    figures = sections.pop(FIGURES, [])
+    is_explored = (
+        lead is not None and lead.name.startswith(("over_", "map_")) and not found.figure_files
+    )
     return template().render(
+        figures=figures,
         subject=subject,
         report=report,
         is_sweep=is_sweep,
-        has_panels=lead is not None and lead.name == OUTCOMES,
+        is_lead_explored=bool(views) and is_sweep and is_explored,
         views=views,
-        scripts=scripts,
+        scripts=[*scripts, _file("sorting.js")],
         style=style,
         found=found,
         marks=MARKS,
@@ -142,6 +155,24 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         version=version("quorumlab"),
         settings=settings_of(point_results(subject.labels, first_runs)) if has_settings else [],
     )
+
+
+def figure_page(drawing: Drawing) -> str:
+    """Return a page with one chart, whose marks have tooltips."""
+    from quorumlab.sim_core.findings.charts.theme import CONFIG, dark_style
+
+    spec = json.loads(drawing.specification)
+    title = spec.get("title", drawing.name)
+    return template("figure").render(
+        title=title["text"] if isinstance(title, dict) else title,
+        chart={"spec": spec, "config": CONFIG},
+        style=_file("report.css") + dark_style(),
+        scripts=[vega_script(), _file("embed.js")],
+    )
+
+
+def _file(name: str) -> str:
+    return (FOLDER / name).read_text("utf-8")
 
 
 def _gaps(subject: ReportData) -> list[str]:

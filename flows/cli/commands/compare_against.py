@@ -71,7 +71,7 @@ def compare_against(
         smallest=parse_smallest(smallest_effect, own.smallest.relative),
         is_deterministic=deterministic or own.is_deterministic,
     )
-    changes = changes_since(ledger, old, new, results.records, question)
+    changes = changes_since(ledger, old, new, results.records, question, where=where)
     every, partners = [*changes.before, *results.records], changes.regression.partners
     expect_named(ledger, every, metrics)
     expect_known("metric", directed(metrics), metric_names(every))

@@ -167,7 +167,7 @@ def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) 
     is_tracked = config.tracking.kind != "off"
     executor = worth_starting(config.executor, plan.size, config.workspace).kind
     results = _sum(
-        (PLOTS, config.output.plots),
+        (PLOTS, bool(config.output.plots)),
         (RUN, len(plan.runs)),
         (POINT, len(plan.labels)),
         (VALUE, n_values),

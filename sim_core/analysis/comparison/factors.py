@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import pairwise
@@ -14,10 +15,12 @@ from typing import Any
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_registry import point_names
-from quorumlab.sim_core.runs.derived import is_within
+from quorumlab.sim_core.runs.derived import is_within, overlap
 from quorumlab.sim_core.runs.point_values import differing_settings, plain_name
 
 TYPED_DIGITS = 6
+SYNTAX = r"\$\{(calc:|parameters\.|\.+)?|[}']"
+"""What an interpolation has besides its formula."""
 
 
 @dataclass(frozen=True)
@@ -30,8 +33,8 @@ class PointResult:
     intervals: Mapping[str, Interval]
     parts: tuple[str, ...] = ()
     """The parts of the study that have this point."""
-    derived: tuple[str, ...] = ()
-    """The keys whose values are interpolations."""
+    derived: Iterable[tuple[str, str]] = ()
+    """The keys whose values are interpolations, each with its interpolation."""
 
 
 def point_results(
@@ -49,15 +52,24 @@ def point_results(
     ]
 
 
-def without_derived(points: Sequence[PointResult]) -> Sequence[PointResult]:
-    """Return the points without the settings that are interpolations in all of them."""
-    derived = set.intersection(*(set(point.derived) for point in points)) if points else set()
-    if not derived:
-        return points
-    return [
-        replace(point, values={k: v for k, v in point.values.items() if not is_within(k, derived)})
-        for point in points
-    ]
+def with_formulas(points: Sequence[PointResult]) -> Sequence[PointResult]:
+    """Return the points with the formula of each derived setting in place of its value.
+
+    Such a setting is then no factor, unless the points differ in how they derive it.
+
+    >>> derived = [("parameters.c", "${calc:'2 * ${parameters.a}'}")]
+    >>> with_formulas([PointResult("p", {"parameters.c": 6}, {}, (), derived)])[0].values
+    {'parameters.c': '2 * a'}
+    """
+
+    def values_of(point: PointResult) -> dict[str, Any]:
+        values = dict(point.values)
+        for key, text in point.derived:
+            own = [name for name in values if is_within(name, [key])]
+            values |= dict.fromkeys(own, re.sub(SYNTAX, "", text).strip())
+        return values
+
+    return [replace(point, values=values_of(point)) if point.derived else point for point in points]
 
 
 def _differing_settings(
@@ -148,8 +160,8 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     """Return the factors that vary, except those that another factor determines.
 
     For example, `policy.limit` is dropped if each kind of policy has its own limit. With
-    `keeps_groups`, a setting stays if it divides the values of a number into groups. Two grids with
-    different ranges do that, and their points must not be taken for one curve.
+    `keeps_groups`, a setting stays if it divides the values of another into groups. The algorithm does
+    that if each has its own grid, and their points must not be taken for one curve.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
@@ -159,7 +171,7 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
         others = [other for other in kept if other is not factor]
         if keeps_groups:
-            others = [o for o in others if not o.is_number or len(o.levels) == len(factor.levels)]
+            others = [other for other in others if _may_stand_for(other, factor)]
         if any(_follows(factor, other) for other in others):
             kept = [other for other in kept if other is not factor]
     return kept
@@ -191,6 +203,13 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
         f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
         f"run compare with --baseline={shlex.quote(neighbour)}"
     )
+
+
+def _may_stand_for(factor: Factor, other: Factor) -> bool:
+    """Return whether a factor renames another, is of its config group, or is a choice that sets a number."""
+    is_choice = all(isinstance(level, str) for level in factor.levels)
+    is_of_group = overlap([factor.name], [other.name])
+    return len(factor.levels) == len(other.levels) or is_of_group or (is_choice and other.is_number)
 
 
 def _follows(factor: Factor, other: Factor) -> bool:

@@ -171,7 +171,7 @@ class Report:
     def n_points(self) -> int:
         """Number of points, with the baseline."""
         if self.sweep is not None:
-            return len(set(self.sweep.layout.labels))
+            return len({*self.sweep.layout.labels, *self.sweep.layout.controls})
         return 1 + len({c.point for c in self.comparisons})
 
     @property

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import chain
+from itertools import chain, islice
 
 import altair as alt
 import numpy as np
@@ -53,6 +53,7 @@ WIDTH, HEIGHT = 400, 220
 MAX_METRICS = 4
 MAX_CURVES = 8
 INTERVENTION = "intervention"
+OVER_STEPS = "Over steps"
 LEAD_IN = 5
 """The chart of that name shows at least so many steps before the change."""
 STEPS = TimeConfig()
@@ -68,6 +69,15 @@ def render(parts: Iterable[Section]) -> Gallery:
     for title, drawing in drawings(parts):
         pictures.setdefault(title, []).append(drawing.draw())
     return pictures
+
+
+def main_charts(parts: Iterable[Section]) -> Iterator[Section]:
+    """Yield the first chart, which shows the answer, and the time courses."""
+    is_first = True
+    for title, charts in parts:
+        kept = charts if title == OVER_STEPS else dict(islice(charts.items(), is_first))
+        is_first = is_first and not kept
+        yield title, kept
 
 
 def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing]]:
@@ -117,7 +127,7 @@ def sections(
             factor_charts(views, of_metrics, sweep) if has_factors else {},
         )
         if report and report.bands:
-            yield "Over steps", dict(_band_charts(report, meanings, colours))
+            yield OVER_STEPS, dict(_band_charts(report, meanings, colours))
             return
         line = line_through(sweep) if sweep and sweep.layout.is_grid else None
         labels = line.names if line else _labels_to_plot(points, report)
@@ -128,7 +138,7 @@ def sections(
             )
             for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN, MAX_X_VALUES).items()
         }
-        yield "Over steps", {name: chart for name, chart in curves.items() if chart}
+        yield OVER_STEPS, {name: chart for name, chart in curves.items() if chart}
 
     changes = change_steps(finished)
     if changes:

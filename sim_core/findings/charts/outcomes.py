@@ -16,7 +16,6 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
-from quorumlab.sim_core.findings.charts.theme import DASHES, PALETTE
 from quorumlab.sim_core.findings.charts.view_parts import (
     LINEAR,
     LOG_SCALE,
@@ -45,8 +44,6 @@ SECOND_TITLES = {
     Statistic.MISSING: ": missing",
 }
 """Additions to the titles, which tell the panels of one metric apart."""
-ENTRY = "entry"
-"""The field that tells the entries of a dictionary apart."""
 
 
 def outcomes_chart(views: Views, sweep: Sweep) -> alt.TopLevelMixin:
@@ -83,7 +80,7 @@ def outcomes_chart(views: Views, sweep: Sweep) -> alt.TopLevelMixin:
 def _note(views: Views, view: View, sweep: Sweep) -> str:
     """Return what the marks of all panels mean."""
     used = (view.x, view.color, *view.panels)
-    others = [sweep.layout.factors[k].name for k in views.partners_of(view.x) if k not in used]
+    others = [sweep.layout.factors[k].name for k in views.averaged_with(view.x) if k not in used]
     parts = [views.parts_of(response.metric) for response in sweep.shown]
     note = f"means over {some(others)}" if others else "means"
     if view.kind == "curves":
@@ -147,28 +144,14 @@ def _of_entries(
     """Return the data of a dictionary's entries, and the parts that tell them apart."""
     assert responses[0].family is not None
     dictionary, detail, unit = responses[0].family
-    outcomes = [each.column.outcome for each in responses if each.column.outcome]
-    names = [printable(each.metric.removeprefix(f"{dictionary}.")) for each in outcomes]
-    tables = [
-        views.table(each.metric).assign(**{ENTRY: name})
-        for each, name in zip(responses, names, strict=True)
-    ]
-    key = {"field": ENTRY, "type": "nominal", "title": None, "legend": {"orient": "right"}}
-    axis = detail or _plain(dictionary)
-    changes: Spec = {
-        "keys": [ENTRY],
-        "axis": f"{axis} ({unit})" if unit else axis,
-        "scale": LINEAR,
-        "ticks": {},
-        "mean_opacity": 1,
-        "dash": key | {"scale": {"domain": names, "range": list(DASHES)}},
+    names = {
+        each.metric: each.column.outcome.metric.removeprefix(f"{dictionary}.")
+        for each in responses
+        if each.column.outcome
     }
-    if view.color is None:
-        changes["color"] = key | {"scale": {"domain": names, "range": list(PALETTE)}}
-        changes["offset"] = {"field": ENTRY, "type": "nominal", "scale": {"domain": names}}
-    table = pd.concat(tables, ignore_index=True)
-    table["runs"] = table["runs"].str[:0]  # the dots of several entries would hide their lines
-    return table, changes
+    table, changes = views.with_entries(view, names)
+    axis = detail or _plain(dictionary)
+    return table, changes | {"axis": f"{axis} ({unit})" if unit else axis}
 
 
 def _plain(name: str) -> str:

@@ -184,12 +184,16 @@ class Picture:
         `origin` goes into their metadata.
         """
         title = f"{self.name}: {origin}" if origin else self.name
-        svg = self.svg.replace(">", f"><style>{dark_style()}</style>", 1)
-        return {
-            f"{self.name}.svg": svg_with_title(svg, title),
-            f"{self.name}.png": png_with_title(as_png(self.svg), title),
-            f"{self.name}.pdf": pdf_with_title(as_pdf(self.svg), title),
-        }
+        return {self.name + each: self.content(each, title) for each in (".svg", ".png", ".pdf")}
+
+    def content(self, suffix: str, title: str = "") -> str | bytes:
+        """Return the file in one of those formats. `title` goes into its metadata."""
+        title = title or self.name
+        if suffix == ".png":
+            return png_with_title(as_png(self.svg), title)
+        if suffix == ".pdf":
+            return pdf_with_title(as_pdf(self.svg), title)
+        return svg_with_title(self.svg.replace(">", f"><style>{dark_style()}</style>", 1), title)
 
     def save(self, folder: Path, origin: str = "") -> list[Path]:
         """Write the files of `contents`, and return them."""

@@ -47,14 +47,18 @@ _MEANS = {
         *({"op": "mean", "field": name, "as": name} for name in ("mean", "low", "high")),
         *({"op": "sum", "field": name, "as": name} for name in ("n", "lost")),
         {"op": "count", "as": "cells"},
+        {"op": "valid", "field": "mean", "as": "known"},
     ],
     "groupby": "$keys",
 }
+_BALANCED = {"calculate": "datum.known == datum.cells ? datum.mean : null", "as": "mean"}
+"""A mean that lacks one of its points is not drawn, since it would differ for that reason alone."""
 _ALONG = {"x": "$x", "color": "$color"}
 _BESIDE = _ALONG | {"xOffset": "$offset"}
 _CELL = {"x": "$across", "y": "$down"}
 _ON_LINES = {"filter": "$is_on_line"}
 _GROUP = {"field": "$group", "type": "nominal"}
+_MEASURED = {"filter": "!datum.is_theory"}
 _LOST = {"filter": "datum.lost > 0"}
 _CROSS = {"type": "text", "text": "×", "color": VERMILLION, "fontSize": 16, "fontWeight": "bold"}
 _AT_FOOT = _CROSS | {"y": "height", "dy": -4, "color": INK}
@@ -66,8 +70,8 @@ TEMPLATES: dict[str, Spec] = {
         "layer": [
             _layer({"type": "area", "opacity": 0.15}, _MEANS, {"filter": "datum.cells == 1"}, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_GROUP),
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
-            _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
-            _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEANS, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
+            _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
+            _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
             _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
         ],
     },
@@ -77,15 +81,15 @@ TEMPLATES: dict[str, Spec] = {
         "layer": [
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
             _layer({"type": "rule"}, _MEANS, {"filter": "datum.cells == 1"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
-            _layer({"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}, _MEANS, **_BESIDE, y=_up("mean"), tooltip="$tooltip"),
+            _layer({"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_BESIDE, y=_up("mean"), tooltip="$tooltip"),
             _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
         ],
     },
     "map": {
-        "transform": [_MEANS, {"joinaggregate": _ENDS}],
+        "transform": [_MEANS, _BALANCED, {"joinaggregate": _ENDS}],
         "layer": [
             _layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
-            _layer({"type": "rect"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": None, "scale": {"scheme": "viridis"}, "legend": GRADIENT}),
+            _layer({"type": "rect"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": None, "scale": "$shades", "legend": GRADIENT}),
             _layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
             _layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
         ],
@@ -192,6 +196,7 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
         "effect": "mean" if is_grid else f"e{k}",
         "bin": x | {"field": f"b{k}"},
         "across": across if is_grid else None,
+        "categories": across,
         "down": named | down if is_grid else None,
         "panel": panel if len(texts) <= MAX_PANELS else None,
         "is_small": len(texts) <= MAX_LABELLED,

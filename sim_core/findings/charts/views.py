@@ -22,7 +22,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -37,22 +37,30 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Swe
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups, varying_axes
 from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
+from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_of_ten
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts import view_parts
 from quorumlab.sim_core.findings.charts.points import values_of
-from quorumlab.sim_core.findings.charts.theme import CONFIG, full_title, mean_table, metric_label
+from quorumlab.sim_core.findings.charts.theme import (
+    CONFIG,
+    DASHES,
+    PALETTE,
+    full_title,
+    mean_table,
+    metric_label,
+)
 from quorumlab.sim_core.findings.charts.view_parts import Spec, factor_parts, in_tooltip, texts_of
 from quorumlab.sim_core.text.escaping import for_json, printable
-from quorumlab.sim_core.text.messages import expect_known
 
 MAX_PANELS, MAX_SCATTERS = 16, 9
 MAX_DOTS = 2_000
 """Single runs or points in one chart."""
 MAX_VALUES = 400_000
 """The most numbers that the report's page holds for these charts."""
-OF_METRIC = ("axis", "scale", "ticks", "format", "runs_opacity", "mean_opacity")
+OF_METRIC = ("axis", "scale", "ticks", "shades", "format", "runs_opacity", "mean_opacity")
+ENTRY = "entry"
+"""The field that tells several metrics on one axis apart."""
 CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
 NOTES = {
@@ -83,8 +91,9 @@ class Views:
         every = (sweep.lead, *sweep.responses, *sweep.further) if sweep else ()
         self._responses = {each.metric: each for each in every}
         self.metrics = list(self._responses) or meanings_of(runs).told(metric_names(runs))
-        self._factors = [
-            factor_parts(f, k, is_grid=layout.is_grid) | {"partners": self.partners_of(k)}
+        self.factors = [
+            factor_parts(f, k, is_grid=layout.is_grid)
+            | {"partners": self.partners_of(k), "averaged": self.averaged_with(k)}
             for k, f in enumerate(layout.factors)
         ]
         self._metrics: dict[str, Spec] = {}
@@ -95,14 +104,20 @@ class Views:
         codes = self.layout.codes[np.concatenate(blocks)] if blocks else self.layout.codes
         return [other for other in varying_axes(codes) if other != axis]
 
+    def averaged_with(self, axis: int) -> list[int]:
+        """Return the other factors that a curve over a factor averages, unless they have a role."""
+        codes = self.layout.codes
+        groups = balanced_groups(codes, axis) if self.layout.is_grid else []
+        return sorted({k for cells in groups for k in varying_axes(codes[cells])} - {axis})
+
     def usual(self, metric: str, axes: Sequence[int] = ()) -> View:
         """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
-        x, *others = axes or self._axes(metric)
+        x, *others = axes or self.axes_of(metric)
         if not self.layout.is_grid:
             return View(metric, "scatter", x)
-        others = [axis for axis in others if axis in self._factors[x]["partners"]]
+        others = [axis for axis in others if axis in self.factors[x]["partners"]]
         sizes, panels = [len(factor.levels) for factor in self.layout.factors], list[int]()
-        for axis in (axis for axis in others[1:] if self._factors[axis]["panel"]):
+        for axis in (axis for axis in others[1:] if self.factors[axis]["panel"]):
             if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_PANELS:
                 panels.append(axis)
         has_map = (
@@ -111,48 +126,50 @@ class Views:
         kind = "map" if has_map and others and sizes[others[0]] > MAX_CURVES else "curves"
         return View(metric, kind, x, next(iter(others), None), tuple(panels))
 
-    def chosen(
-        self, metric: str | None, x: str | None, color: str | None, facet: Sequence[str]
-    ) -> alt.TopLevelMixin:
-        """Return the chart with factors in these roles, averaged over the others.
-
-        Raises:
-            UserError: a name is unknown, or a factor cannot have its role.
-        """
-        metric = metric or self.metrics[0]
-        expect_known("metric", [metric], metric_names(self._runs))
-        names = [name.removeprefix("parameters.") for name in (x, color, *facet) if name]
-        if not names:
-            is_one = self.layout.is_grid and self.layout.has_all_lines(self._axes(metric)[0])
-            return self.chart(self.usual(metric)) if is_one else self.each_factor(metric)
-        expect_known("factor", names, [factor.name for factor in self.layout.factors])
-        axes = list(map(self.layout.axis, names))
-        free = [] if x else [k for k in self._axes(metric) if k not in axes][:1]
-        if len(set(axes)) < len(axes) or len(facet) > 2 or not (x or free):
-            raise UserError("x, color and facet need different factors, and facet takes one or two")
-        across, *rest = *free, *axes
-        colour = rest.pop(0) if color else None
-        for parts in (self._factors[k] for k in rest if not self._factors[k]["panel"]):
-            raise UserError(
-                f"facet: {parts['name']} has more than {view_parts.MAX_PANELS} values. Use it as x or color"
-            )
-        kind = "curves" if self.layout.is_grid else "scatter"
-        return self.chart(View(metric, kind, across, colour, tuple(rest)))
+    def best_chart(self, metric: str) -> alt.TopLevelMixin:
+        """Return the chart that shows a metric best."""
+        is_one = self.layout.is_grid and self.layout.has_all_lines(self.axes_of(metric)[0])
+        return self.chart(self.usual(metric)) if is_one else self.each_factor(metric)
 
     def chart(self, view: View) -> alt.TopLevelMixin:
         """Return a view as an Altair chart."""
-        spec, table = self.specification(view), self.table(view.metric, MAX_DOTS)
-        if "facet" in spec:
-            return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
-        return layered(spec | {"data": table})
+        return as_chart(self.specification(view), self.table(view.metric))
+
+    def with_entries(
+        self, view: View, names: Mapping[str, str], theories: Collection[str] = ()
+    ) -> tuple[pd.DataFrame, Spec]:
+        """Return the data of several metrics on one axis, and the `changes` that tell them apart.
+
+        `names` has the words for each metric. The `theories` among them get a line without dots.
+        """
+        words = list(map(printable, names.values()))
+        tables = [
+            self.table(metric).assign(**{ENTRY: own}).assign(is_theory=metric in theories)
+            for metric, own in zip(names, words, strict=True)
+        ]
+        key = {"field": ENTRY, "type": "nominal", "title": None, "legend": {"orient": "right"}}
+        changes: Spec = {
+            "keys": [ENTRY],
+            "scale": view_parts.LINEAR,
+            "ticks": {},
+            "mean_opacity": 1,
+            "dash": key | {"scale": {"domain": words, "range": list(DASHES)}},
+        }
+        if view.color is None:
+            changes["color"] = key | {"scale": {"domain": words, "range": list(PALETTE)}}
+            changes["offset"] = {"field": ENTRY, "type": "nominal", "scale": {"domain": words}}
+        table = pd.concat(tables, ignore_index=True)
+        table["runs"] = table["runs"].str[:0]  # the dots of several entries would hide their lines
+        return table, changes
 
     def each_factor(self, metric: str) -> alt.TopLevelMixin:
         """Return a panel for each of the strongest factors: its curves, or else a dot for each point."""
         if not self.layout.is_grid or self.layout.is_complete:
             return self._scatters(metric)
-        axes = self._axes(metric)
+        axes = self.axes_of(metric)
+        colours = sorted(axes, key=lambda k: self.layout.factors[k].is_number)  # choices first
         views = [
-            self.usual(metric, [k, *(other for other in axes if other != k)])
+            self.usual(metric, [k, *(other for other in colours if other != k)])
             for k in axes
             if self.layout.blocks[k]
         ]
@@ -164,7 +181,7 @@ class Views:
         parts = self.parts_of(metric)
         if len(set(notes)) > 1:
             for spec, note in zip(specs, notes, strict=True):
-                spec["title"] = {"text": "", "subtitle": note}
+                spec["title"] = {"text": note, "fontSize": 11, "fontWeight": "normal", "limit": 300}
             notes = ["points that differ in one factor"]
         title = {"text": parts["map_title"], "subtitle": [f"{notes[0]}; {parts['size']}"]}
         panels = [layered(spec | {"width": 220, "height": 180}) for spec in specs]
@@ -179,11 +196,11 @@ class Views:
 
     def _scatters(self, metric: str) -> alt.TopLevelMixin:
         """Return a panel for each of the strongest factors, with a dot for each point."""
-        axes = self._axes(metric)[:MAX_SCATTERS]
+        axes = self.axes_of(metric)[:MAX_SCATTERS]
         shown = self._responses[metric].shown if metric in self._responses else []
         partners = {}  # the strongest interaction colours the panel of its weaker factor
         for pair in [effect.factors for effect in shown if len(effect.factors) == 2][:1]:
-            stronger, weaker = sorted(map(self.layout.axis, pair), key=self._axes(metric).index)
+            stronger, weaker = sorted(map(self.layout.axis, pair), key=self.axes_of(metric).index)
             partners[weaker] = stronger
         specs = [self.specification(View(metric, "scatter", k, partners.get(k))) for k in axes]
         title, *_ = (spec.pop("title") for spec in specs)
@@ -200,12 +217,12 @@ class Views:
         """
         metric, x, panels = (
             self.parts_of(view.metric),
-            self._factors[view.x],
-            [self._factors[k] for k in view.panels],
+            self.factors[view.x],
+            [self.factors[k] for k in view.panels],
         )
-        colour: Spec = view_parts.NO_COLOUR if view.color is None else self._factors[view.color]
-        used = [f for k, f in enumerate(self._factors) if k in (view.x, view.color, *view.panels)]
-        used = self._factors if view.kind == "scatter" else used
+        colour: Spec = view_parts.NO_COLOUR if view.color is None else self.factors[view.color]
+        used = [f for k, f in enumerate(self.factors) if k in (view.x, view.color, *view.panels)]
+        used = self.factors if view.kind == "scatter" else used
         is_labelled = x["is_small"] and colour["is_small"] and not panels
         parts = {
             **{name: x[name] for name in ("x", "bin", "effect", "across", "group", "is_on_line")},
@@ -218,32 +235,31 @@ class Views:
         }
         if view.kind == "curves":
             parts["keys"].append(x["group"])
-        hidden = self._factors if view.kind == "map" else [self._factors[k] for k in x["partners"]]
-        others = ", ".join(factor["name"] for factor in hidden if factor not in used)
-        note = f"mean over {others}" if others else metric["notes"][view.kind]
+        note = metric["notes"][view.kind]
+        if ENTRY in parts["keys"]:
+            note = note.partition("; small dots")[0]
+        hidden = [k for k in x["partners"] if self.factors[k] not in used]
+        averaged = [k for k in hidden if k in x["averaged"] or view.kind == "map"]
+        apart = [k for k in hidden if k not in averaged]
+        if averaged:
+            note = f"mean over {', '.join(self.factors[k]['name'] for k in averaged)}"
+        if apart:
+            note += f"; apart for each {', '.join(self.factors[k]['name'] for k in apart)}"
         kind = x["curves"] if view.kind == "curves" else view.kind
         template = _filled(view_parts.TEMPLATES[kind], parts)
-        width, height = view_parts.SIZES[len(panels)]
-        panel = {"layer": template.pop("layer"), "width": width, "height": height}
+        layers = template.pop("layer")
         whole: Spec = template | {
             "title": {"text": metric["title"], "subtitle": [f"{note}; {metric['size']}"]}
         }
         if view.kind == "map":
             whole["title"]["text"] = metric["map_title"]
-        if len(panels) == 2:
-            return whole | {
-                "facet": {"column": panels[0]["panel"], "row": panels[1]["panel"]},
-                "spec": panel,
-            }
-        return whole | (
-            {"facet": panels[0]["panel"], "columns": 4, "spec": panel} if panels else panel
-        )
+        return in_panels(whole, layers, panels)
 
     def for_page(self) -> Spec | None:
         """Return all that a page needs to draw any view; None if the points are too many."""
-        n_cells = len(self._cells["label"])
-        n_columns = 5 if self.layout.is_grid else 5 + len(self._factors)
-        room = (MAX_VALUES - n_cells * len(self._cells)) // (n_columns * n_cells + MAX_DOTS)
+        n_cells = len(self.cells["label"])
+        n_columns = 5 if self.layout.is_grid else 5 + len(self.factors)
+        room = (MAX_VALUES - n_cells * len(self.cells)) // (n_columns * n_cells + MAX_DOTS)
         if room < 1:
             return None
         return {
@@ -252,8 +268,8 @@ class Views:
             "sizes": view_parts.SIZES,
             "no_colour": view_parts.NO_COLOUR,
             "is_grid": self.layout.is_grid,
-            "has_map": self.layout.is_grid and (len(self._factors) == 2 or self.layout.is_complete),
-            "factors": self._factors,
+            "has_map": self.layout.is_grid and (len(self.factors) == 2 or self.layout.is_complete),
+            "factors": self.factors,
             "cells": self._columns(MAX_DOTS),
             "metrics": [
                 self.parts_of(m) | {"usual": self.usual(m)._asdict()} for m in self.metrics[:room]
@@ -264,7 +280,8 @@ class Views:
         """Return whether the means of a metric differ."""
         return len(set(self.parts_of(metric)["columns"]["mean"]) - {None}) > 1
 
-    def _axes(self, metric: str) -> list[int]:
+    def axes_of(self, metric: str) -> list[int]:
+        """Return the factors, the strongest first."""
         if self._sweep is not None and metric in self._responses:
             return self._sweep.axes(self._responses[metric])
         factors = self.layout.factors
@@ -277,11 +294,11 @@ class Views:
         return pd.DataFrame(self._columns(n_dots) | self.parts_of(metric)["columns"])
 
     def _columns(self, n_dots: int) -> dict[str, list[Any]]:
-        is_drawn = np.random.default_rng(0).permutation(len(self._cells["label"])) < n_dots
-        return self._cells | {"is_drawn": is_drawn.tolist()}
+        is_drawn = np.random.default_rng(0).permutation(len(self.cells["label"])) < n_dots
+        return self.cells | {"is_drawn": is_drawn.tolist()}
 
     @cached_property
-    def _cells(self) -> dict[str, list[Any]]:
+    def cells(self) -> dict[str, list[Any]]:
         """The columns of the factors."""
         layout = self.layout
         columns: dict[str, list[Any]] = {"label": list(layout.labels)}
@@ -293,7 +310,7 @@ class Views:
             middles = pd.Series(codes).groupby(bins).transform("median").astype(int)
             columns[f"c{k}"], columns[f"t{k}"] = codes.tolist(), [texts[code] for code in codes]
             title = view_parts.title_of(factor)
-            has_panels = bool(self._factors[k]["panel"])
+            has_panels = bool(self.factors[k]["panel"])
             columns[f"p{k}"] = [f"{title} {texts[c]}" if has_panels else "" for c in codes]
             columns[f"f{k}"], columns[f"b{k}"] = (
                 [values[c] for c in own] for own in (codes, middles)
@@ -308,7 +325,10 @@ class Views:
         layout = self.layout
         if not layout.is_grid:
             return [0] * len(layout.labels)
-        groups = balanced_groups(layout.codes, axis).tolist()
+        numbers = np.full(len(layout.labels), -1)
+        for number, cells in enumerate(balanced_groups(layout.codes, axis)):
+            numbers[cells] = number
+        groups = numbers.tolist()
         alone = set(layout.cells_on_no_line if layout.blocks[axis] else range(len(groups)))
         return [g if g >= 0 else -1 - n if n in alone else None for n, g in enumerate(groups)]
 
@@ -319,7 +339,7 @@ class Views:
         return self._metrics[name]
 
     def _metric_parts(self, name: str) -> Spec:
-        labels, meanings = self._cells["label"], meanings_of(self._runs)
+        labels, meanings = self.cells["label"], meanings_of(self._runs)
         label, outcome = metric_label(name, meanings.of(name)), meanings.outcome(name)
         values = values_of([run for run in self._runs if run.state == "finished"], name)
         table = mean_table(values, label, ["label"]).set_index("label").reindex(labels)
@@ -334,15 +354,15 @@ class Views:
             table["mean"].max() - table["mean"].min(),
         )
         # Bands as wide as this would hide the curves.
-        if len(self._factors) > 1 and len(width) and width.median() > span / 2:
+        if len(self.factors) > 1 and len(width) and width.median() > span / 2:
             table = table.assign(low=np.nan, high=np.nan)
             notes["curves"] = f"means, whose 95 % intervals are about ± {plain(width.median() / 2)}"
             notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
-        if (is_split or len(self._factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
+        if (is_split or len(self.factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
             some = values.dropna().groupby("label").head(MAX_DOTS // len(labels))
             dots = some.groupby("label")["value"].agg(list).to_dict()
             notes["curves"] += "; small dots: runs"
-        is_log = self._is_logarithmic(name, table["mean"])
+        is_log = self._is_logarithmic(values, table["mean"])
         if is_log:  # an interval may reach 0, which such an axis does not have
             table = table.assign(low=table["low"].clip(lower=values["value"].min()))
         columns = {key: for_json(table[key].tolist()) for key in ("mean", "low", "high")}
@@ -363,6 +383,7 @@ class Views:
             # A heat map has no axis that could say which outcome of its metric it shows.
             "map_title": full_title(name, meanings) if outcome and outcome.detail else label.title,
             "scale": view_parts.LOGARITHMS if is_log else view_parts.LINEAR,
+            "shades": {"scheme": "viridis"},
             "ticks": _ticks(table["mean"], is_log=is_log),
             "format": number_format(table["mean"].tolist()),
             "runs_opacity": 0.8 if is_split else 0.4,
@@ -376,20 +397,20 @@ class Views:
             "columns": columns,
         }
 
-    def _is_logarithmic(self, metric: str, means: pd.Series[float]) -> bool:
-        surface = self._responses[metric].surface if metric in self._responses else None
-        return (
-            surface is not None and surface.is_by_ratios and means.median() < CROWDED * means.max()
-        )
+    def _is_logarithmic(self, values: pd.DataFrame, means: pd.Series[float]) -> bool:
+        if not (self.layout.is_grid and means.median() < CROWDED * means.max()):
+            return False
+        samples = [own.to_numpy() for _, own in values.dropna().groupby("label")["value"]]
+        return spans_powers_of_ten(np.array(means.dropna(), dtype=np.float64), samples)
 
     def _effects(self, metric: str, means: list[float | None]) -> dict[str, list[Any]]:
         """Return the columns `e{k}`. Without a regression, they are the points' own means."""
-        columns = {f"e{k}": means for k in range(len(self._factors))}
+        columns = {f"e{k}": means for k in range(len(self.factors))}
         for effect in self._responses[metric].effects if metric in self._responses else ():
             k = self.layout.axis(effect.factors[0])
             if effect.means and view_parts.has_axis(self.layout.factors[k]):
                 levels, values = np.array(effect.means, dtype=np.float64).T
-                line = np.interp(self._cells[f"b{k}"], levels, values).tolist()
+                line = np.interp(self.cells[f"b{k}"], levels, values).tolist()
                 columns[f"e{k}"] = [
                     None if m is None else x for m, x in zip(means, line, strict=True)
                 ]
@@ -411,6 +432,23 @@ def _filled(template: Any, parts: Mapping[str, Any]) -> Any:
     if isinstance(template, list):
         return [_filled(value, parts) for value in template]
     return parts[template[1:]] if str(template).startswith("$") else template
+
+
+def in_panels(whole: Spec, layers: Sequence[Spec], panels: Sequence[Spec]) -> Spec:
+    """Return a chart with some layers, in a panel for each value of up to two factors."""
+    width, height = view_parts.SIZES[len(panels)]
+    panel = {"layer": list(layers), "width": width, "height": height}
+    if len(panels) == 2:
+        facets = {"column": panels[0]["panel"], "row": panels[1]["panel"]}
+        return whole | {"facet": facets, "spec": panel}
+    return whole | ({"facet": panels[0]["panel"], "columns": 4, "spec": panel} if panels else panel)
+
+
+def as_chart(spec: Spec, table: pd.DataFrame) -> alt.TopLevelMixin:
+    """Return a result of `in_panels` as an Altair chart."""
+    if "facet" in spec:
+        return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
+    return layered(spec | {"data": table})
 
 
 def layered(spec: Spec) -> alt.LayerChart:

@@ -125,9 +125,9 @@ def test_python_takes_a_list_of_grids_and_a_data_frame_with_empty_cells():
         [2, 1, "part1"],
         [1, 3, "part2"],
     ]
-    table = pd.DataFrame([{"size": 2}, {"tries": 3}])
+    table = pd.DataFrame([{}, {"size": 2}, {"tries": 3}])
     means = quorumlab.run(*SETTINGS, parameters=table, **options).means
-    assert repr(means[["size", "tries"]].to_numpy().tolist()) == "[[2, 1], [1, 3]]"
+    assert repr(means[["size", "tries"]].to_numpy().tolist()) == "[[1, 1], [2, 1], [1, 3]]"
 
 
 def test_slice_is_the_same_in_load_compare_and_a_study():
@@ -142,6 +142,22 @@ def test_slice_is_the_same_in_load_compare_and_a_study():
     own = quorumlab.load("sliced")
     assert first in own.answer
     assert len(own.means) == len(POINTS)
+    assert "gone" not in call("compare", "sliced", "--against", "both", "--where", "size=2").out
+
+
+def test_parts_with_different_formulas_are_no_one_curve():
+    study = """
+        # @package _global_
+        parameters: {area: "${calc:2 * ${parameters.size}}"}
+        points:
+          lean: ["parameters.size=1,2,3", "parameters.tries=${calc:0 * ${parameters.size}}"]
+          rich: ["parameters.size=4,5,6", "parameters.tries=${calc:-15 * ${parameters.size}}"]
+    """
+    write({"conf/study/two.yaml": study})
+    ran(*MODEL, "+study=two", "outcomes.used=memory", name="two")
+    said = quorumlab.load("two").answer
+    assert "rises with size where tries is 0 * size" in said
+    assert "falls with size where tries is -15 * size" in said
 
 
 def test_best_point_is_that_of_the_slice():

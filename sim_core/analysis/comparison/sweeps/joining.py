@@ -13,6 +13,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import (
     Condition,
     CurveClaim,
@@ -39,7 +40,11 @@ def joined(of_blocks: Sequence[tuple[Block, list[FactorClaim]]], axis: int) -> l
     found = []
     for block, claims in of_blocks:
         others = [other.surface.codes for other, _ in of_blocks if other is not block]
-        conditions = conditions_of_block(block, others, axis) if claims else []
+        conditions = (
+            conditions_of_block(block.surface.layout.factors, block.surface.codes, others, axis)
+            if claims
+            else []
+        )
         found += [_within(claim, conditions) for claim in claims]
     # If there are too many, each shape is told once before any is repeated.
     shapes_so_far = [[c.shape for c in found[:n]].count(c.shape) for n, c in enumerate(found)]
@@ -55,9 +60,10 @@ def _within(claim: FactorClaim, conditions: Sequence[Condition]) -> FactorClaim:
     return replace(claim, where=where)
 
 
-def conditions_of_block(block: Block, others: Sequence[Codes], axis: int) -> list[Condition]:
+def conditions_of_block(
+    factors: Sequence[Factor], codes: Codes, others: Sequence[Codes], axis: int
+) -> list[Condition]:
     """Return few conditions that the cells of a block meet, and those of other blocks do not."""
-    factors, codes = block.surface.layout.factors, block.surface.codes
     rest = np.concatenate(others)
     left = [k for k in range(len(factors)) if k != axis]
     conditions = []

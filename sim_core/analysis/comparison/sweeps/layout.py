@@ -21,7 +21,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 import numpy as np
@@ -31,13 +31,14 @@ from quorumlab.sim_core.analysis.comparison.factors import (
     PointResult,
     factors_of,
     varying_factors,
-    without_derived,
+    with_formulas,
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, blocks_of, is_complete
 
 FRAGMENTED = 0.25
 """Points are scattered if their lines fall into so many further blocks for each point, as by chance."""
 FEWEST_SCATTERED, FEWEST_IN_STEP = 16, 7
+MAX_CONTROLS = 5
 MAX_TEXTS = 256
 """A factor with more different texts only identifies its points."""
 
@@ -54,6 +55,8 @@ class Layout:
     """Whether the labels are names that the user has given."""
     companions: tuple[str, ...] = ()
     """Numbers that vary in step with a factor, so that their effects cannot be told from the factor's."""
+    controls: tuple[str, ...] = ()
+    """Points beside a sample, which have no cell. A regression would bend towards them."""
 
     @cached_property
     def codes(self) -> Codes:
@@ -110,7 +113,7 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
     """Return the layout of points, or None if they cannot tell their factors apart."""
     labels = [point.label for point in points]
     has_parts = any(point.parts for point in points)
-    given = without_derived(points)
+    given = with_formulas(points)
     if _identify(varying_factors(given)):
         points = given
     swept = [f for f in varying_factors(points) if not has_parts and _is_in_labels(f, labels)]
@@ -134,9 +137,23 @@ def layout_of(points: Sequence[PointResult], *, is_sampled: bool = False) -> Lay
         is_grid = _lies_on_lines(grid, is_few=is_few)
     if is_grid:
         return grid
+    controls = _controls(labels, factors)
+    sample = [point for point in points if point.label not in controls]
+    if controls and (layout := layout_of(sample, is_sampled=is_sampled)):
+        return replace(layout, controls=(*controls, *layout.controls))
     return (
         None if is_few else Layout(tuple(labels), tuple(factors), False, has_own_names, companions)
     )
+
+
+def _controls(labels: Sequence[str], factors: Sequence[Factor]) -> list[str]:
+    """Return the few points beside a sample that alone have another value of some factor."""
+    found = set()
+    for factor in factors:
+        usual, count = Counter(factor.values).most_common(1)[0]
+        if count >= FEWEST_SCATTERED and len(labels) - count <= min(MAX_CONTROLS, count // 4):
+            found |= {x for x, value in zip(labels, factor.values, strict=True) if value != usual}
+    return [label for label in labels if label in found]
 
 
 def _lies_on_lines(layout: Layout, *, is_few: bool) -> bool:

@@ -70,19 +70,29 @@ def blocks_of(codes: Codes, axis: int) -> list[Codes]:
     return sorted(blocks, key=lambda block: (-len(block), block[0]))
 
 
-def balanced_groups(codes: Codes, axis: int) -> Codes:
-    """Number the groups of lines that may be averaged: those of one block with the same levels.
-
-    A cell that is on no line of the factor gets -1.
-    """
-    found = np.full(len(codes), -1, dtype=np.intp)
-    numbers: dict[tuple[int, frozenset[int]], int] = {}
-    for number, cells in enumerate(blocks_of(codes, axis)):
+def balanced_groups(codes: Codes, axis: int) -> list[Codes]:
+    """Return the cells of each group of lines that may be averaged: a full grid within one block."""
+    groups = []
+    for cells in blocks_of(codes, axis):
         lines = group_codes(codes[cells], [axis])
-        levels = _levels(lines, codes[cells, axis])
-        of_lines = [numbers.setdefault((number, own), len(numbers)) for own in levels]
-        found[cells] = np.array(of_lines)[lines]
-    return found
+        numbers: dict[frozenset[int], int] = {}
+        alike = [
+            numbers.setdefault(own, len(numbers)) for own in _levels(lines, codes[cells, axis])
+        ]
+        for number in range(len(numbers)):
+            groups += _full_grids(codes, cells[np.array(alike)[lines] == number], axis)
+    return groups
+
+
+def _full_grids(codes: Codes, cells: Codes, axis: int) -> list[Codes]:
+    """Split lines with the same levels by the factor that has the fewest values, until each part is full."""
+    if is_complete(codes[cells]):
+        return [cells]
+    others = [k for k in varying_axes(codes[cells]) if k != axis]
+    column = min((codes[cells, k] for k in others), key=lambda own: len(np.unique(own)))
+    return [
+        g for code in np.unique(column) for g in _full_grids(codes, cells[column == code], axis)
+    ]
 
 
 def _levels(lines: Codes, codes: Codes) -> list[frozenset[int]]:

@@ -258,7 +258,7 @@ def on_lone_points(sweep: Sweep) -> Iterator[str]:
     """Give the leading outcome of the points on which no claim rests, such as a control."""
     layout, column = sweep.layout, sweep.lead.column
     cells = layout.cells_on_no_line if layout.is_grid else []
-    labels = dict.fromkeys(layout.labels[cell] for cell in cells)
+    labels = dict.fromkeys([*layout.controls, *(layout.labels[cell] for cell in cells)])
     means = [f"{plain(mean_of(column.finite[x]))} at {x}" for x in labels if x in column.finite]
     if means:
         subject = "that point differs" if len(means) == 1 else "those points differ"

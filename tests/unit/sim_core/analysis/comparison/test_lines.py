@@ -55,3 +55,21 @@ def test_many_factors_around_a_base_need_no_table_of_all_combinations(replicates
     points = [base, *(base | {name: value} for name in base for value in (0, 2))]
     text = said(lambda **point: 30 * point["f7"], points, replicates)
     assert text.startswith("y rises with f7")
+
+
+def test_algorithm_with_a_grid_of_its_own_keeps_its_effect():
+    points = [
+        *grid(algo="a", opt=["sgd", "adam"], n=[1, 2, 3]),
+        *grid(algo="b", opt=[None], n=[1, 2, 3]),
+    ]
+    text = said(lambda algo, n, **_: n + 100 * (algo == "b"), points)
+    assert "differs with algo" in text
+    assert "differs with opt" not in text
+
+
+def test_control_beside_a_sample_is_left_out_of_the_regression():
+    values = np.random.default_rng(2).uniform(1, 5, (20, 2)).tolist()
+    points = [*({"a": a, "b": b, "c": 0} for a, b in values), {"a": 1, "b": 1, "c": 30}]
+    text = said(lambda a, b, c: 10 * a + b**2 - 5 * c, points)
+    assert "rises with a" in text
+    assert "y is -139 at a-1_b-1_c-30. No claim rests on this" in text

@@ -1,0 +1,117 @@
+"""The command that draws one chart."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+from rich.console import Console
+from typer import Argument, Option
+
+from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
+from quorumlab.flows.cli.results import PANEL
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system.machine.operating_system import expect_unix
+
+Repeated = list[str] | None
+
+
+@app.command(rich_help_panel=PANEL)
+def plot(
+    sources: Annotated[
+        Repeated,
+        Argument(help="An experiment (default: the latest), or a table as for compare."),
+    ] = None,
+    x: Annotated[
+        str | None, Option("--x", metavar="NAME", help="A factor, step, or another outcome.")
+    ] = None,
+    y: Annotated[
+        Repeated,
+        Option(
+            "--y", metavar="NAME", help="An outcome, expression, series or formula. Repeatable."
+        ),
+    ] = None,
+    color: Annotated[
+        Repeated,
+        Option(
+            metavar="FACTOR",
+            help="Gives each curve its colour, or a heat map its rows. Repeatable.",
+        ),
+    ] = None,
+    facet: Annotated[
+        Repeated, Option(metavar="FACTOR", help="Makes panels. Pass it twice for columns and rows.")
+    ] = None,
+    where: Annotated[
+        Repeated,
+        Option(
+            metavar="FACTOR=VALUE,...", help="Draw only the points with these values. Repeatable."
+        ),
+    ] = None,
+    relative_to: Annotated[
+        Repeated,
+        Option(
+            metavar="FACTOR=VALUE", help="Divide each run by this control's run with the same seed."
+        ),
+    ] = None,
+    kind: Annotated[
+        str | None, Option(metavar="KIND", help="line, heatmap, box, ecdf or shares.")
+    ] = None,
+    log: Annotated[
+        str | None, Option(metavar="AXIS", help="The logarithmic axes: x, y or both.")
+    ] = None,
+    output: Annotated[
+        Path | None,
+        Option("--output", "-o", help="A .png, .svg, .pdf or .html file. Default: plot.png."),
+    ] = None,
+    point: Annotated[
+        str | None, Option(metavar="COLUMN,...", help="Table columns that identify a point.")
+    ] = None,
+    seed: Annotated[
+        str | None, Option(metavar="COLUMN,...", help="Table columns that pair the runs.")
+    ] = None,
+    run: Annotated[
+        str | None, Option(metavar="COLUMN,...", help="Table columns that identify a run; or: row.")
+    ] = None,
+    step: Annotated[
+        str | None, Option(metavar="COLUMN", help="Table column that counts the steps of a run.")
+    ] = None,
+    sheet: Annotated[str | None, Option(metavar="NAME", help="Sheet of a workbook.")] = None,
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+) -> None:
+    """Draw one chart of an experiment, or of a table from any program.
+
+    quorumlab plot --x churn --y delivered --color rule -o delivery.pdf
+    """
+    from quorumlab.flows.cli.commands import plot as command
+    from quorumlab.sim_core.config.experiment import validated
+    from quorumlab.sim_core.config.figures import Figure
+    from quorumlab.sim_core.runs.slices import parse_where
+    from quorumlab.sim_core.tables.request import Request
+    from quorumlab.sim_core.text.escaping import for_terminal
+    from quorumlab.tasks.read_table import is_table
+
+    slices = {"where": parse_where(where or ()), "relative_to": parse_where(relative_to or ())}
+    fields = {"x": x, "y": y, "color": color, "facet": facet, "kind": kind, "log": log}
+    figure = validated(Figure, fields | slices)
+    file = command.chosen_file(output)
+    sources = sources or []
+    notes: list[str] = []
+    if sources and all(is_table(name, workspace) for name in sources):
+        points, seeds, runs = (
+            tuple(text.split(",")) if text else () for text in (point, seed, run)
+        )
+        request = Request(points, seeds, step=step, runs=runs)
+        chart, notes = command.chart_of_table(sources, workspace, request, sheet, figure)
+    elif point or seed or run or step or sheet:
+        raise UserError("--point, --seed, --run, --step and --sheet are for tables. Name a file")
+    elif len(sources) > 1:
+        raise UserError(
+            "plot draws one experiment. To draw several together, make them parts of one study"
+        )
+    else:
+        expect_unix("drawing an experiment")
+        chart = command.chart_of_experiment(next(iter(sources), None), workspace, figure)
+    command.write_chart(chart, file)
+    console = Console(highlight=False)
+    for line in (*notes, f"plot: {file}"):
+        console.print(for_terminal(line), soft_wrap=True)

@@ -1,0 +1,81 @@
+"""The description of a chart, and the setting `figures`, in which a study names its charts.
+
+    figures:
+      delivery: {x: churn, y: delivered, color: rule}
+      spread: {x: step, y: informed, color: rule, where: {churn: 0.1}}
+
+`Results.plot` and `quorumlab plot` take the same fields. This module checks what can be checked without
+points. `findings/figures` draws the charts.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+
+from quorumlab.sim_core.schema import Frozen
+
+SECTION = "figures"
+STEP = "step"
+MAX_FIGURES = 50
+
+
+def _as_names(given: Any) -> Any:
+    if given is None:
+        return ()
+    names = given if isinstance(given, list | tuple) else [given]
+    return [str(name) if type(name) in (int, float) else name for name in names]
+
+
+def _as_axes(given: Any) -> Any:
+    return ("x", "y") if given == "both" else _as_names(given)
+
+
+Names = Annotated[tuple[Annotated[str, Field(min_length=1)], ...], BeforeValidator(_as_names)]
+
+
+class Figure(Frozen):
+    """What a chart shows. The words are those of seaborn and Altair."""
+
+    x: str | None = None
+    """A factor, `step`, or an outcome. The default is the strongest factor that has no other role."""
+    y: Names = Field((), max_length=12)
+    """An outcome, an expression, a series or a formula, or a list of them. The default is the first outcome."""
+    color: Names = Field((), max_length=3)
+    """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
+    facet: Names = Field((), max_length=2)
+    """The factor that makes panels, or two for their columns and rows."""
+    where: dict[str, Any] = Field({}, max_length=50)
+    """The values of the points to draw, as in {loss: 0.5}."""
+    relative_to: dict[str, Any] = Field({}, max_length=50)
+    """The values of the control. Each run is divided by the control's run with the same seed."""
+    kind: Literal["line", "heatmap", "box", "ecdf", "shares"] | None = None
+    """The kind of chart. The default is what suits the other fields."""
+    log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()
+    """The logarithmic axes: `x`, `y` or `both`. By default, axes are logarithmic if their values need it."""
+
+    @model_validator(mode="after")
+    def _check_kind(self) -> Figure:
+        if self.x == STEP and self.kind in ("heatmap", "box", "ecdf"):
+            raise ValueError(f"x: step cannot be drawn as {self.kind}. Use line or shares")
+        if self.kind == "ecdf" and self.x is not None:
+            raise ValueError("an ecdf has the values of y on its horizontal axis. Move x to color")
+        if self.kind == "shares" and (self.color or self.relative_to or self.log):
+            raise ValueError(
+                "shares take no color, relative_to or log. For another factor, use facet"
+            )
+        if self.kind in ("heatmap", "box") and len(self.y) > 1:
+            raise ValueError(f"kind: {self.kind} draws one y. Describe a figure for each")
+        return self
+
+
+def _with_plain_names(figures: dict[str, Figure]) -> dict[str, Figure]:
+    if not all(name.strip() and name.isprintable() for name in figures):
+        raise ValueError("the name of a figure is one line of text")
+    return figures
+
+
+Figures = Annotated[
+    dict[str, Figure], Field(max_length=MAX_FIGURES), AfterValidator(_with_plain_names)
+]
