@@ -103,6 +103,7 @@ nav:
   - Experiments:
       - guides/sweep.md
       - guides/answers.md
+      - guides/figures.md
       - guides/edit.md
       - guides/compare.md
       - guides/metrics.md

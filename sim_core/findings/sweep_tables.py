@@ -146,11 +146,12 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
 def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
     """Return a row for each group of lines that may be averaged, with the means at its two ends."""
     surface = first.surface
+    are_numbers = [factor.is_number for factor in sweep.layout.factors]
     curves = [
         curve
         for axis in sweep.axes(first)
         if surface is not None
-        for cells in balanced_groups(surface.codes, axis)
+        for cells in balanced_groups(surface.codes, axis, are_numbers)
         if (curve := surface.curve(axis, np.isin(np.arange(len(surface.codes)), cells)))
     ]
     means = [(curve.means.values * curve.surface.scale).tolist() for curve in curves]

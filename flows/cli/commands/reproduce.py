@@ -13,6 +13,7 @@ the author's source code. *Repeating* asks whether the model gives those results
    README and the visible files need not be what runs.
 4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded libraries.
 5. `flows/archive/repeating.py` repeats about 20 finished runs of each experiment, or all with `--all`.
+6. The figures that a study names are drawn again from the stored runs, into `redrawn/`.
 
 The last line gives the worst answer of any run, such as `identical: all 24 repeated runs`. The exit
 code is 1 if that answer is `different`, or if step 2 found a fault. An author can make up results
@@ -24,7 +25,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import chdir, suppress
 from functools import partial
 from pathlib import Path
@@ -39,13 +40,17 @@ from quorumlab.flows.archive import container, environment
 from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WORKSPACE, Manifest
 from quorumlab.flows.archive.repeating import Repetition, repeat, sample_of
 from quorumlab.flows.config.models import interpreter
+from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.figures.of_study import FiguresFailed
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.methods.conclusion import stored_findings
 from quorumlab.sim_core.runs.same_run import Agreement
 from quorumlab.sim_core.system.folders.temporary import can_be_filled, filling_whole
 from quorumlab.sim_core.system.folders.workspace import Workspace
@@ -53,6 +58,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.store import VersionStore, version_of
 
+REDRAWN = "redrawn"
 MAX_SHOWN = 3
 STYLES = {Agreement.DIFFERENT: "bold red", Agreement.NOT_COMPARED: "bold yellow"}
 
@@ -111,7 +117,26 @@ def reproduce_archive(
         if chosen is not None:
             experiments = [_with_python(ledger, each, chosen) for each in experiments]
         found = [_repeated(ledger, each, console, every_run=every_run) for each in experiments]
+        for each in experiments:
+            _draw_again(ledger, each, folder, say)
     return _conclude(found, manifest, console, may_install=not install)
+
+
+def _draw_again(
+    ledger: Ledger, experiment: Experiment, folder: Path, say: Callable[[str], None]
+) -> None:
+    """Draw the figures that a study names from its verified runs. The author's own files stay."""
+    if not readable_config(experiment).named_figures:
+        return
+    from quorumlab.tasks.report.pictures import write_pictures  # slow
+
+    place = Path(REDRAWN, experiment.name)
+    charts = stored_findings(ledger, experiment)[0].charts(partial(steps_in_parts, ledger))
+    try:
+        write_pictures(charts, place.absolute(), f"quorumlab experiment {experiment.name}")
+    except FiguresFailed as error:
+        say(error.problem)
+    say(f"{experiment.name}: figures drawn again in {folder / place}")
 
 
 def _say(console: Console, text: str, style: str = "") -> None:

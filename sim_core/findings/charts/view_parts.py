@@ -72,7 +72,7 @@ TEMPLATES: dict[str, Spec] = {
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
             _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
             _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
-            _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
+            _layer(_AT_FOOT, _MEANS, _BALANCED, _LOST, x="$x", tooltip="$tooltip"),
         ],
     },
     # Texts have no order, so no line joins them.
@@ -82,7 +82,7 @@ TEMPLATES: dict[str, Spec] = {
             _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5) * 2.5 + 9"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
             _layer({"type": "rule"}, _MEANS, {"filter": "datum.cells == 1"}, **_BESIDE, y=_up("low"), y2={"field": "high"}),
             _layer({"type": "point", "filled": True, "size": 70, "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_BESIDE, y=_up("mean"), tooltip="$tooltip"),
-            _layer(_AT_FOOT, _MEANS, _LOST, x="$x", tooltip="$tooltip"),
+            _layer(_AT_FOOT, _MEANS, _BALANCED, _LOST, x="$x", tooltip="$tooltip"),
         ],
     },
     "map": {

@@ -35,7 +35,7 @@ from altair.utils.schemapi import debug_mode
 from quorumlab.sim_core.analysis.comparison.formatting import number_format, plain
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
-from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups, varying_axes
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, balanced_groups, varying_axes
 from quorumlab.sim_core.analysis.comparison.sweeps.scattered import bins_of
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_of_ten
 from quorumlab.sim_core.analysis.per_draw import per_draw
@@ -107,8 +107,12 @@ class Views:
     def averaged_with(self, axis: int) -> list[int]:
         """Return the other factors that a curve over a factor averages, unless they have a role."""
         codes = self.layout.codes
-        groups = balanced_groups(codes, axis) if self.layout.is_grid else []
+        groups = self._balanced_groups(axis) if self.layout.is_grid else []
         return sorted({k for cells in groups for k in varying_axes(codes[cells])} - {axis})
+
+    def _balanced_groups(self, axis: int) -> list[Codes]:
+        are_numbers = [factor.is_number for factor in self.layout.factors]
+        return balanced_groups(self.layout.codes, axis, are_numbers)
 
     def usual(self, metric: str, axes: Sequence[int] = ()) -> View:
         """Return the view that shows a metric best. `axes` are the factors, the strongest first."""
@@ -326,7 +330,7 @@ class Views:
         if not layout.is_grid:
             return [0] * len(layout.labels)
         numbers = np.full(len(layout.labels), -1)
-        for number, cells in enumerate(balanced_groups(layout.codes, axis)):
+        for number, cells in enumerate(self._balanced_groups(axis)):
             numbers[cells] = number
         groups = numbers.tolist()
         alone = set(layout.cells_on_no_line if layout.blocks[axis] else range(len(groups)))

@@ -70,8 +70,11 @@ def blocks_of(codes: Codes, axis: int) -> list[Codes]:
     return sorted(blocks, key=lambda block: (-len(block), block[0]))
 
 
-def balanced_groups(codes: Codes, axis: int) -> list[Codes]:
-    """Return the cells of each group of lines that may be averaged: a full grid within one block."""
+def balanced_groups(codes: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
+    """Return the cells of each group of lines that may be averaged: a full grid within one block.
+
+    `are_numbers` says which factors are numbers. In a tie, choices such as algorithms are kept apart.
+    """
     groups = []
     for cells in blocks_of(codes, axis):
         lines = group_codes(codes[cells], [axis])
@@ -80,19 +83,18 @@ def balanced_groups(codes: Codes, axis: int) -> list[Codes]:
             numbers.setdefault(own, len(numbers)) for own in _levels(lines, codes[cells, axis])
         ]
         for number in range(len(numbers)):
-            groups += _full_grids(codes, cells[np.array(alike)[lines] == number], axis)
+            groups += _full_grids(codes, cells[np.array(alike)[lines] == number], axis, are_numbers)
     return groups
 
 
-def _full_grids(codes: Codes, cells: Codes, axis: int) -> list[Codes]:
+def _full_grids(codes: Codes, cells: Codes, axis: int, are_numbers: Sequence[bool]) -> list[Codes]:
     """Split lines with the same levels by the factor that has the fewest values, until each part is full."""
     if is_complete(codes[cells]):
         return [cells]
     others = [k for k in varying_axes(codes[cells]) if k != axis]
-    column = min((codes[cells, k] for k in others), key=lambda own: len(np.unique(own)))
-    return [
-        g for code in np.unique(column) for g in _full_grids(codes, cells[column == code], axis)
-    ]
+    chosen = min(others, key=lambda k: (len(np.unique(codes[cells, k])), are_numbers[k]))
+    parts = [cells[codes[cells, chosen] == code] for code in np.unique(codes[cells, chosen])]
+    return [group for part in parts for group in _full_grids(codes, part, axis, are_numbers)]
 
 
 def _levels(lines: Codes, codes: Codes) -> list[frozenset[int]]:

@@ -1,13 +1,16 @@
 """The reader of a report chooses its chart, in a real browser without a network."""
 
 import re
+import shlex
 
 import numpy as np
 import pytest
 from playwright.sync_api import expect
 
+from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.charts.gallery import render
 from quorumlab.sim_core.findings.charts.views import View
+from quorumlab.sim_core.findings.figures.draw import Source, draw
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.report.page import ReportData, write_report
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
@@ -27,7 +30,8 @@ def opened(page, tmp_path):
             tmp_path / "report.html",
         )
         pictures = render(found.charts(lambda _: ()))
-        write_report(ReportData("e", [], labels_of(runs), runs, found), pictures, file)
+        subject = ReportData("e", [], labels_of(runs), runs, found, plot_command="quorumlab plot e")
+        write_report(subject, pictures, file)
         page.context.set_offline(True)
         page.on("pageerror", lambda error: problems.append(error.message))
         page.on("console", lambda said: said.type == "error" and problems.append(said.text))
@@ -51,7 +55,8 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
         return {"size": 10 * point["a"] + k, METRIC: 100 * point[FACTOR] + point["a"] + k}
 
     points = grid(**{"a": [1, 2, 3], FACTOR: [0.25, 0.75], "rule": ["plain", VALUE]})
-    found, _ = opened(runs_of(model, points, 3))
+    runs = runs_of(model, points, 3)
+    found, _ = opened(runs)
     page.evaluate(REMEMBER)
     choose(page, metric=METRIC, x=FACTOR, color="rule", columns="none")
     assert page.evaluate("drawn") == found.views().specification(View(METRIC, "curves", 1, 2))
@@ -61,7 +66,29 @@ def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
     page.check("[name=map]")
     choose(page, columns="a")
     assert page.evaluate("drawn") == found.views().specification(View(METRIC, "map", 1, 2, (0,)))
+    words = shlex.split(page.locator("#command code").inner_text())
+    assert words[3:] == [
+        "--x",
+        FACTOR,
+        "--y",
+        METRIC,
+        "--color",
+        "rule",
+        "--facet",
+        "a",
+        "--kind",
+        "heatmap",
+    ]
+    figure = Figure(x=FACTOR, y=METRIC, color="rule", facet="a", kind="heatmap")
+    of_command = draw(figure, Source(runs, found.comparison.sweep)).to_dict(validate=False)
+    assert {key: of_command[key] for key in ("facet", "spec", "transform")} == {
+        key: page.evaluate("drawn")[key] for key in ("facet", "spec", "transform")
+    }
     assert page.locator("b, i, img").count() == 0
+    assert page.evaluate("document.body.scrollHeight") < 3_500
+    for _ in range(2):
+        page.locator("#points").get_by_role("button", name="size").click()
+    assert page.locator("#points tbody th").first.inner_text().startswith("a-3")
     page.emulate_media(media="print")
     expect(page.locator("#controls")).to_be_hidden()
     expect(page.locator("#view svg")).to_be_visible()

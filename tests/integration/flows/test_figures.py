@@ -1,0 +1,101 @@
+"""A study's figures and the command `plot`, from a model to their files."""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+import quorumlab
+from tests.support.commands.inline import call
+from tests.support.commands.projects import attempt, ran, shared_project
+
+FILES = {
+    "town.py": """
+        def town(beta=1, size=10, seed=0):
+            return {"ill": [beta * size * day for day in range(4)], "end": "ab"[beta % 2]}
+    """,
+    "conf/study/town.yaml": """
+        # @package _global_
+        points:
+          grid: ["parameters.beta=1,2,3", "parameters.size=10,20"]
+        figures:
+          peaks: {x: beta, y: max(ill), color: size}
+          course: {x: step, y: ill, color: beta, where: {size: 10}}
+    """,
+}
+STUDY = ("--model", "town.py:town", "+study=town", "check_seed=false")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, FILES):
+        ran(*STUDY, "output.plots=true", "output.tables=true", name="town")
+        yield
+
+
+def pictures(name):
+    return {file.stem for file in Path("workspace/experiments", name, "plots").glob("*.png")}
+
+
+def test_study_draws_its_figures_and_no_others():
+    assert pictures("town") == {"peaks", "course"}
+    results = quorumlab.load("town")
+    assert results.plot("course").data.groupby("step")["mean"].max().tolist() == [0, 30, 60, 90]
+    assert "where size is 10" in (results.folder / "report.html").read_text()
+    assert results.plot(x="beta", y="end").data.query("entry == 'a'")["share"].tolist() == [0, 1, 0]
+
+
+def test_wrong_factor_is_refused_before_the_runs():
+    done = attempt(*STUDY, "figures.peaks.color=sise", "experiment.name=never")
+    assert "figures.peaks: no factor 'sise': did you mean size?" in done.err
+    assert "never" not in quorumlab.experiments()["name"].tolist()
+
+
+@pytest.mark.nightly
+def test_changed_figure_simulates_nothing_and_a_wrong_result_costs_no_other_figure():
+    more = ("figures.more={x: size, y: min(ill)}", "figures.peaks.y=il", "output.plots=true")
+    done = ran(*STUDY, *more, name="changed")
+    assert "(12 reused)" in done.said
+    assert "figures.peaks: no metric 'il'" in done.said
+    assert pictures("changed") == {"course", "more"}
+
+
+@pytest.mark.nightly
+def test_main_plots_are_the_first_figure_and_the_time_courses():
+    ran(
+        "-m",
+        *STUDY[:2],
+        "parameters.beta=1,3,5",
+        "output.plots=main",
+        "output.tables=true",
+        name="main",
+    )
+    assert pictures("main") == {"over_ill", "curve_ill"}
+
+
+@pytest.mark.nightly
+def test_reproduce_draws_the_figures_again(tmp_path):
+    assert call("archive", "town", str(tmp_path / "town.zip")).code == 0
+    done = call("reproduce", str(tmp_path / "town.zip"), str(tmp_path / "copy"), "--yes")
+    assert done.code == 0, done
+    drawn = {file.stem for file in (tmp_path / "copy/redrawn/town").glob("*.png")}
+    assert drawn == {"peaks", "course"}
+
+
+def test_command_writes_the_format_of_the_suffix_and_replaces_no_file_unasked():
+    starts = {"png": b"\x89PNG", "svg": b"<svg", "pdf": b"%PDF", "html": b"<!doctype"}
+    for suffix, start in starts.items():
+        done = call("plot", "town", "--x", "beta", "--y", "max(ill)", "-o", f"a.{suffix}")
+        assert Path(f"a.{suffix}").read_bytes().startswith(start), done
+    assert "end the name with one of" in call("plot", "town", "-o", "a.jpg").err
+    Path("plot.png").write_text("mine")
+    assert "plot-2.png" in call("plot", "town").out
+    assert Path("plot.png").read_text() == "mine"
+
+
+def test_command_draws_another_programs_table():
+    rows = [(a, b, seed, a * b + seed, 2) for a in (1, 2) for b in (3, 4) for seed in (0, 1)]
+    pd.DataFrame(rows, columns=["a", "b", "seed", "hits", "tries"]).to_csv("t.csv", index=False)
+    words = ("--point", "a,b", "--x", "a", "--y", "hits / tries", "--where", "b=4", "-o", "t.html")
+    assert call("plot", "t.csv", *words).code == 0
+    assert '"mean":4.25' in Path("t.html").read_text()
