@@ -67,7 +67,7 @@ def test_unbalanced_parts_are_drawn_apart_or_refused():
     runs, table = experiment(GOSSIP + grid(rule=["flood"], fanout=[2], churn=[0, 1, 2]))
     expected = table.groupby(["rule", "churn"])["y"].mean()
     assert drawn_means(chart_of(runs, x="churn", y="y")) == approx(expected)
-    with pytest.raises(UserError, match="different values of rule and fanout"):
+    with pytest.raises(UserError, match="different values of fanout and rule"):
         chart_of(runs, x="churn", y="y", kind="box")
 
 
