@@ -97,6 +97,7 @@ nav:
       - Contents: index.md
       - tutorial/first-experiment.md
       - tutorial/your-own-model.md
+      - tutorial/figures.md
       - tutorial/your-project.md
       - tutorial/whole-study.md
       - glossary.md

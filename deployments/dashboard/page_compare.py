@@ -32,7 +32,9 @@ def show() -> None:
     if not known:
         choose_experiment()  # shows the hint for an empty workspace
         return
-    names = st.multiselect("Experiments", known, list(known)[:1], max_selections=10, key="compared")
+    linked = st.query_params.get("experiment", "")
+    first = [linked] if linked in known else list(known)[:1]
+    names = st.multiselect("Experiments", known, first, max_selections=10, key="compared")
     if not names:
         st.info("Choose an experiment.", icon=":material/info:")
         return

@@ -11,6 +11,7 @@ from quorumlab.dashboard import (
     page_advice,
     page_benchmarks,
     page_compare,
+    page_experiments,
     page_ledger,
     page_live,
     page_network,
@@ -19,6 +20,14 @@ from quorumlab.dashboard.components import query, show_controls, workspace
 from quorumlab.dashboard.queries import models_by_experiment
 
 ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons from the internet
+LOGO = str(ICON.with_name("logo.svg"))
+
+
+def show_first_page() -> None:
+    """Show the list. A bookmark that names an experiment is from a release whose first page was Live."""
+    if "experiment" in st.query_params:
+        st.switch_page(LIVE, query_params=st.query_params.to_dict())
+    page_experiments.show()
 
 
 def show_start() -> None:
@@ -35,8 +44,11 @@ def visibility_of_network() -> Literal["visible", "hidden"]:
 
 
 st.set_page_config(page_title="quorumlab", page_icon=ICON, layout="wide")
+st.logo(LOGO, icon_image=str(ICON), size="large")
+LIVE = st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live")
 PAGES = (
-    st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live", default=True),
+    st.Page(show_first_page, title="Experiments", icon=":material/list:", default=True),
+    LIVE,
     st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network", visibility=visibility_of_network()),
     st.Page(page_ledger.show, title="Ledger", icon=":material/link:", url_path="ledger"),
     st.Page(page_compare.show, title="Compare", icon=":material/balance:", url_path="compare"),
@@ -50,6 +62,9 @@ STYLE = """<style>
 [data-testid=stElementContainer][data-stale=true] {opacity: 1 !important}
 [data-testid=stMainBlockContainer] {padding-top: 3rem}
 [data-testid=stMetricValue] {font-size: 1.5rem}
+/* The sizes of the report's headings. */
+[data-testid=stHeading] h1 {font-size: 1.6rem}
+[data-testid=stHeading] h3 {font-size: 1.1rem; padding: 0}
 </style>"""
 
 st.html(STYLE)

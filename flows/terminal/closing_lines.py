@@ -21,7 +21,7 @@ from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
-from quorumlab.sim_core.text.messages import expect_known, without_logins
+from quorumlab.sim_core.text.messages import counted, expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
@@ -77,11 +77,6 @@ def closing_lines(outcome: Outcome) -> list[str]:
         )
         lines.append(f"ran fewer runs at once to spare the machine ({reasons}); see summary.json")
     return lines
-
-
-def counted(n: int, noun: str) -> str:
-    """Return a number with its noun, such as "1,500 steps"."""
-    return f"{n:,} {noun}{'' if n == 1 else 's'}"
 
 
 def places_of_results(outcome: Outcome, session: Session) -> str:

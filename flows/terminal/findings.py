@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 
 from rich.console import Console, Group, RenderableType
 from rich.table import Table
@@ -21,6 +23,27 @@ TEXT_LINES, BLANK_LINES, FEWEST_STATEMENTS = 30, 2, 3
 """The lines of a screen besides its tables, and those of them that are around a table."""
 FEWEST_LINES, MOST_LINES = 8, 22
 """Of the table that shows an answer."""
+MAX_SENTENCES = 3
+MAX_CLAIMS = 5
+"""Up to so many lines of claims are read faster than a table."""
+NEXT_CLAIM = re.compile(r"(?<=;) |(?<=,) (?=but |and (?:most|sooner|rises|falls|peaks|dips) )")
+"""The spaces in a sentence on a sweep after which another claim begins."""
+
+
+def in_short(found: Findings) -> Findings:
+    """Return findings for a command's last screen, where a table replaces most sentences on outcomes.
+
+    The first sentence stays, and so does each one that has a caution or names a best point.
+    """
+    statements = found.answer.statements
+    n_claims = sum(len(NEXT_CLAIM.split(each.claim)) for each in statements)
+    is_short = len(statements) <= MAX_SENTENCES and n_claims <= MAX_CLAIMS
+    table = None if is_short or found.shapes is None else found.shapes()
+    if table is None:
+        return found
+    in_table = {row.name for row in table.rows[1:]}
+    kept = [s for s in statements if s.metric not in in_table or s.cautions or s.points]
+    return replace(found, answer=replace(found.answer, statements=tuple(kept)), glance=table)
 
 
 def show_findings(
@@ -41,7 +64,7 @@ def show_findings(
     answer, glance = found.answer, found.glance
     with _narrowed(console, SCREEN_WIDTH if glance else console.width):
         heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
-        below = [_warning(str(warning)) for warning in found.warnings]
+        below = [_warning(str(each), is_note=each.is_about_speed) for each in found.warnings]
         below += [for_terminal(note, "dim") for note in answer.notes]
         statements: Sequence[Statement] = answer.statements
         if most_text is not None:
@@ -84,10 +107,9 @@ def show_warning(text: str, console: Console) -> None:
     console.print(_warning(text))
 
 
-def _warning(text: str) -> Text:
-    return Text.assemble(
-        ("warning: ", "yellow"), Text("\n").join(map(for_terminal, text.split("\n")))
-    )
+def _warning(text: str, *, is_note: bool = False) -> Text:
+    label = ("note: ", "dim") if is_note else ("warning: ", "yellow")
+    return Text.assemble(label, Text("\n").join(map(for_terminal, text.split("\n"))))
 
 
 @contextmanager
@@ -127,8 +149,15 @@ def _bullets(statements: Sequence[Statement], console: Console) -> RenderableTyp
     return grid
 
 
+def _claims(sentence: str, width: int) -> Iterator[str]:
+    """Yield a line for each claim. The details of a claim that is too wide get their own line."""
+    for claim in NEXT_CLAIM.split(sentence):
+        yield from re.split(r"(?<=\),) ", claim, maxsplit=1) if len(claim) > width else [claim]
+
+
 def _styled(statement: Statement, width: int) -> Text:
-    text = for_terminal(statement.claim)
+    lines = _claims(statement.claim, width) if statement.metric else [statement.claim]
+    text = Text("\n").join(map(for_terminal, lines))
     colour = STYLES[MARKS[statement.verdict][1]] if statement.verdict else ""
     text.stylize(f"bold {colour}", 0, len(statement.lead))
     if statement.caution:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import textwrap
 import threading
 import time
 from collections import defaultdict
@@ -26,7 +28,6 @@ from quorumlab.flows.services.mlflow_pages import live_link
 from quorumlab.flows.terminal.closing_lines import (
     closing_lines,
     command_in_shell,
-    counted,
     places_of_results,
     unreported_metrics,
 )
@@ -35,6 +36,7 @@ from quorumlab.flows.terminal.findings import (
     MOST_LINES,
     SCREEN_LINES,
     TEXT_LINES,
+    in_short,
     show_findings,
     show_warning,
 )
@@ -46,6 +48,7 @@ from quorumlab.sim_core.runs.planned_runs import PointRuns
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 
@@ -234,8 +237,9 @@ class Terminal(ProgressListener):
         self.display.show(found and at_a_glance(found, self.console, room))
 
     def note(self, text: str) -> None:
-        """Show a note."""
-        self.console.print(text, markup=False, emoji=False)
+        """Show a note. A line that starts with a label wraps under its own text."""
+        lines = [_hanging(line, self.console.width) for line in text.split("\n")]
+        self.console.print("\n".join(lines), markup=False, emoji=False)
 
     def warn(self, text: str) -> None:
         """Show a warning."""
@@ -257,7 +261,7 @@ class Terminal(ProgressListener):
         """Show the results and the answer, with what speaks against them."""
         self._has_answered = True
         self.display.show(None)
-        found = outcome.conclusion
+        found = in_short(outcome.conclusion)
         notes = (
             note for note in found.answer.notes if self._explains or note != found.answer.legend
         )
@@ -292,6 +296,16 @@ class Terminal(ProgressListener):
             command = f" {command_in_shell(session, *step.command)}" if step.command else ""
             hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
             self.console.print(hint, soft_wrap=True)
+
+
+def _hanging(line: str, width: int) -> str:
+    label = re.match(r"[a-z]+ {2,}", line)
+    if label is None:
+        return line
+    indent = " " * label.end()
+    return textwrap.fill(
+        line, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    )
 
 
 class _Counts(NamedTuple):

@@ -20,7 +20,7 @@ The builders
 - `of_points`: points side by side, from a `Report` of `analysis/comparison`. `in_detail` adds the
   tables that `quorumlab compare` shows.
 - `of_changes`: what an edit has done. `of_inputs`: which inputs matter.
-- `tables` has the form of all tables, and `point_tables` and `sweep_tables` fill it.
+- `tables` has the form of all tables, and `point_tables`, `sweep_tables` and `shapes_table` fill it.
 - `charts` has the charts, and `prose` the parts of the text on methods for a paper.
 
 For example, this is all that a new kind of study must return to appear in every output:

@@ -12,6 +12,7 @@ short forms:
     `answer`    `headline`, from `short_answer`
     `tables`    `overview`, from `short_tables`
     `charts`    `glance`, a table for outputs without pictures
+    `answer`    `shapes`, a table for most statements on a sweep
 
 `charts` and `views` are functions, because importing Altair takes most of a second, and charts of
 curves read every step of their runs. A command that only prints the answer pays for neither. A chart is
@@ -106,6 +107,8 @@ class Findings:
     Every output that shows numbers of points reads them here. None if the metrics stand for themselves."""
     figure_files: Sequence[str] = ()
     """The pictures of the figures that the study names."""
+    shapes: Callable[[], ReportTable | None] | None = None
+    """Makes a table that can stand for the statements whose `metric` names one of its rows."""
 
     @property
     def headline(self) -> Sequence[Statement]:

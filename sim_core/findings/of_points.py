@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
@@ -48,6 +48,7 @@ from quorumlab.sim_core.findings.point_tables import (
     means_of,
     settings_in_words,
 )
+from quorumlab.sim_core.findings.shapes_table import shapes_table
 from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
 from quorumlab.sim_core.runs.slices import Where, in_words
@@ -167,6 +168,7 @@ def findings_of_points(
         short_tables=overview,
         main_files={"plot": f"plots/{figure}.png"},
         glance=glance,
+        shapes=partial(shapes_table, sweep) if report and sweep and report.is_sweep else None,
         views=views if layout.factors and any(record.metrics for record in records) else None,
     )
 

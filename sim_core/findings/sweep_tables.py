@@ -84,7 +84,7 @@ def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> Rep
         )
     ]
     title = "Means, ± their 95 % margin of error" if "±" in heads else "Means"
-    optional = ["", *(response.metric for response in reversed(shown[MAX_WITH_MARGINS:]))]
+    optional = ["", *(response.metric for response in reversed(shown[MAX_WITH_MARGINS:])), "±"]
     return ReportTable(title, [factor.name, *heads], rows, optional=optional)
 
 

@@ -33,6 +33,8 @@ class ReportTable(NamedTuple):
     """What the columns stand for, if they may change places with the rows."""
     optional: Sequence[str] = ()
     """The headings of columns that a narrow terminal may leave out, the least important first."""
+    has_words: bool = False
+    """Whether the cells are phrases, which are aligned on the left."""
 
     @property
     def is_map(self) -> bool:

@@ -16,6 +16,11 @@ from typing import Any
 from quorumlab.sim_core.errors import as_sentence
 from quorumlab.sim_core.text.messages import MAX_NAMES, listed
 
+ABOUT_SPEED = frozenset(
+    ("cannot-resume", "no-checkpoints", "started-over", "warm-up-not-shared", "warm-up-unchecked")
+)
+"""The codes of what costs time, but cannot make a result wrong. Outputs show these as notes."""
+
 
 @dataclass(frozen=True)
 class Doubt:
@@ -35,6 +40,11 @@ class Doubt:
     advice: str = ""
     has_more: bool = False
     """Whether there are further subjects, which were too many to keep."""
+
+    @property
+    def is_about_speed(self) -> bool:
+        """Whether it only costs time."""
+        return self.code in ABOUT_SPEED
 
     def __str__(self) -> str:
         text = self.message

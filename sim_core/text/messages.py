@@ -168,3 +168,8 @@ def once_in_full(error: str, known: set[str]) -> str:
     shown = first if first in known else error
     known.add(first)
     return shown
+
+
+def counted(n: int, noun: str) -> str:
+    """Return a number with its noun, such as "1,500 steps"."""
+    return f"{n:,} {noun}{'' if n == 1 else 's'}"

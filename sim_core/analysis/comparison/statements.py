@@ -45,6 +45,8 @@ class Statement(NamedTuple):
     """The start of the aside, if that refers to an earlier caution."""
     cautions: Cautions = ()
     """The parts of `caution`, where they are known."""
+    metric: str = ""
+    """The outcome, if the statement says how that depends on the factors of a sweep."""
 
     @property
     def text(self) -> str:

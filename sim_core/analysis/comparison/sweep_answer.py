@@ -111,7 +111,7 @@ def of_response(
             others = f" or {ranking.best[-1]}"
         claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
         cautions += [Caution(each.gist) for each in ranking.cautions if not n_more]
-    return stated(claim, tuple(cautions), response.column.words)
+    return stated(claim, tuple(cautions), response.column.words)._replace(metric=response.metric)
 
 
 def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
+from typing import Any
 
 import altair as alt
 import numpy as np
@@ -145,7 +146,7 @@ def sections(
         line = line_through(sweep, "intervention.") if sweep and sweep.layout.is_grid else None
         labels = line.names if line else _labels_to_plot(points, report)
         runs = [record for record in finished if record.label in labels]
-        leading = [*told, *ranked, *shown]
+        leading = [*told, *ranked[:1], *shown]
         chart = _parting(steps_of, runs, leading, changes, len(points), line or colours, time)
         yield "The intervention", {INTERVENTION: chart} if chart else {}
     of_points = _of_points(finished, shown, compared, report, colours)
@@ -161,7 +162,7 @@ def _parting(
     colours: Colours | Line,
     time: TimeConfig,
 ) -> alt.TopLevelMixin | None:
-    """Plot the first of some metrics that has a series, with a line at the step of each intervention.
+    """Plot the series behind some metrics, each in a panel with a line at the step of each intervention.
 
     Most of the warm-up is left out. It is the same for all, and its transient would set the scale.
     """
@@ -169,14 +170,18 @@ def _parting(
 
     def choose(names: Sequence[str]) -> list[str]:
         behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in metrics)
-        return [name for name in behind if name is not None][:1]
+        return [name for name in dict.fromkeys(behind) if name is not None][:MAX_METRICS]
 
+    panels: list[Any] = []
     for metric, curves in point_curves(steps_of, runs, choose, MAX_DRAWN).items():
         end = max(run.details.get(LENGTH, run.horizon) for run in runs)
         begin = changes[0] - max(LEAD_IN, (end - changes[0]) // 2) if end > changes[0] else 0
         late = {label: _part_of(curve, begin) for label, curve in curves.items()}
-        return step_curves(late, metric, meanings, n_points, colours, time, changes)
-    return None
+        panels.append(step_curves(late, metric, meanings, n_points, colours, time, changes))
+    panels = [panel for panel in panels if panel is not None]
+    if len(panels) < 2:
+        return next(iter(panels), None)
+    return alt.concat(*panels, columns=2)
 
 
 def _part_of(curve: Curve, begin: int) -> Curve:

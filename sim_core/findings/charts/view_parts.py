@@ -27,6 +27,8 @@ SHADES = {"name": "viridis", "extent": [0.1, 0.88]}
 STEPS = ["#482475", "#453781", "#3e4989", "#365c8d", "#2e6d8e", "#287d8e", "#228c8d", "#1e9c89", "#25ab82", "#3dbc74", "#60ca60", "#9bd93c"]  # fmt: skip
 """The same shades for single values. Vega's own choice leaves out both ends."""
 GRADIENT = {"orient": "right", "gradientLength": 140, "tickCount": 4}
+LEGEND = {"orient": "right", "symbolLimit": MAX_TICKS, "symbolOpacity": 1}
+"""Without our theme, as in Python, the symbols would be as pale as the bands."""
 NO_COLOUR = {"color": {"value": BLUE}, "dash": {"value": DASHES[0]}, "offset": {}, "is_small": True}
 LOG_SCALE = ", log scale"
 LINEAR, LOGARITHMS = (
@@ -130,7 +132,7 @@ def has_axis(factor: Factor) -> bool:
 def colours_of(factor: Factor, texts: list[str], field: str) -> Spec:
     """Return colour and line style for some values of a factor, with their key. Numbers get shades."""
     key = {"field": field, "type": "ordinal", "title": title_of(factor)}
-    key_at_side = {**key, "legend": {"orient": "right", "symbolLimit": MAX_TICKS}}
+    key_at_side = {**key, "legend": LEGEND}
     offset = {"field": field, "type": "ordinal", "scale": {"domain": texts}}
     if factor.is_number:
         shades = [STEPS[round(k)] for k in np.linspace(0, len(STEPS) - 1, len(texts))]

@@ -151,7 +151,7 @@ class Views:
             self.table(metric).assign(**{ENTRY: own}).assign(is_theory=metric in theories)
             for metric, own in zip(names, words, strict=True)
         ]
-        key = {"field": ENTRY, "type": "nominal", "title": None, "legend": {"orient": "right"}}
+        key = {"field": ENTRY, "type": "nominal", "title": None, "legend": view_parts.LEGEND}
         changes: Spec = {
             "keys": [ENTRY],
             "scale": view_parts.LINEAR,

@@ -15,7 +15,13 @@ from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.findings.charts.theme import DASHES, PALETTE
-from quorumlab.sim_core.findings.charts.view_parts import LINEAR, NO_COLOUR, Spec, in_tooltip
+from quorumlab.sim_core.findings.charts.view_parts import (
+    LEGEND,
+    LINEAR,
+    NO_COLOUR,
+    Spec,
+    in_tooltip,
+)
 from quorumlab.sim_core.findings.charts.views import ENTRY, Views, as_chart, in_panels
 from quorumlab.sim_core.findings.figures.roles import Roles
 from quorumlab.sim_core.text.escaping import printable
@@ -67,8 +73,7 @@ class Frame:
     def entries(self, styles: Sequence[object]) -> Spec:
         """Return an encoding that gives each value of `y` one of some styles."""
         scale = {"domain": list(map(printable, self.names.values())), "range": list(styles)}
-        legend = {"orient": "right"}
-        return {"field": ENTRY, "type": "nominal", "title": None, "legend": legend, "scale": scale}
+        return {"field": ENTRY, "type": "nominal", "title": None, "legend": LEGEND, "scale": scale}
 
     def pooled(self, verb: str) -> str:
         """Return the words that name the hidden factors, such as `, pooled over size`."""

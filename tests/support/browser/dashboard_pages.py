@@ -19,7 +19,7 @@ EXTRA_WIDTH = """() => {
     const main = document.querySelector("[data-testid=stMain]");
     return main.scrollWidth - main.clientWidth;
 }"""
-TITLES = ("Live", "Network", "Ledger", "Compare", "Benchmarks", "Advice")
+TITLES = ("Experiments", "Live", "Network", "Ledger", "Compare", "Benchmarks", "Advice")
 
 
 class Dashboard:
@@ -40,7 +40,7 @@ class Dashboard:
         """Open a page by its address, and check that nothing on it has failed."""
         self.page.set_viewport_size(PHONE if phone else DESKTOP)
         self.page.emulate_media(color_scheme="dark" if dark else "light", reduced_motion="reduce")
-        self.page.goto(f"{self.address}/{'' if title == 'Live' else title.lower()}")
+        self.page.goto(f"{self.address}/{'' if title == 'Experiments' else title.lower()}")
         expect(self.page.get_by_role("heading", name=title, exact=True)).to_be_visible()
         self.wait_until_idle()
         expect(self.page.get_by_test_id("stException")).to_have_count(0)

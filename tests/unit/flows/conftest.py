@@ -14,7 +14,7 @@ from tests.support.commands.inline import own_environment, run_inline
 if TYPE_CHECKING:
     from streamlit.testing.v1 import AppTest
 
-PAGES = ("live", "network", "ledger", "compare", "benchmarks", "advice")
+PAGES = ("experiments", "live", "network", "ledger", "compare", "benchmarks", "advice")
 Show = Callable[[str, Path], "AppTest"]
 """Shows a page of the dashboard for a workspace."""
 REPLICATES = 4

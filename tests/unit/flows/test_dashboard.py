@@ -60,6 +60,15 @@ def test_page_shows_a_workspace(name: str, finished: Path, show: Show) -> None:
     assert page.title[0].value == name.capitalize()
 
 
+def test_first_page_lists_the_experiments_with_their_answers(finished, show):
+    page = show("experiments", finished)
+    assert [each.value for each in page.subheader] == ["other", NAME]
+    summary = json.loads((finished / "experiments" / NAME / "summary.json").read_text())
+    shown = "\n".join(each.value for each in page.markdown).replace("\\", "")
+    assert summary["answer"][1] in shown
+    assert f"(compare?experiment={NAME})" in shown
+
+
 def test_ledger_page_shows_the_proposals_of_the_chosen_run(finished: Path, show: Show) -> None:
     page = show("ledger", finished)
     assert not page.info, "no proposal is found"

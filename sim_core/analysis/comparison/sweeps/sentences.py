@@ -122,11 +122,12 @@ def _on_other_factors(response: Response) -> Iterator[str]:
     others: dict[str, list[str]] = {}
     for effect in response.effects:
         if len(effect.factors) == 1 and effect.factors[0] not in involved:
-            others.setdefault(_absence([effect]), []).append(effect.factors[0])
+            others.setdefault(absence_in_words([effect]), []).append(effect.factors[0])
     return (f"{words} of {some(names)}" for words, names in others.items())
 
 
-def _absence(effects: Sequence[FactorEffect]) -> str:
+def absence_in_words(effects: Sequence[FactorEffect]) -> str:
+    """Say how firmly some effects that are no findings have been ruled out."""
     if not any(effect.is_estimable for effect in effects):
         return "too few points to show an effect"
     if all(effect.is_zero for effect in effects):
@@ -141,7 +142,7 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
     if len(effect.factors) == 2:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
-        return f"{names} has {_absence([effect])} on average"
+        return f"{names} has {absence_in_words([effect])} on average"
     response = next(r for r in (*sweep.responses, *sweep.further) if r.metric == effect.metric)
     if layout.is_grid:
         claims = claims_on(response, layout.axis(names))
@@ -189,7 +190,7 @@ def on_the_rest(sweep: Sweep, untold: Sequence[Response]) -> Iterator[str]:
         yield f"{names} also {verb} on {causes}"
     groups: dict[str, list[str]] = {}
     for each in (r for r in untold if not r.has_finding and r.constant is None):
-        groups.setdefault(_absence(each.effects), []).append(each.metric)
+        groups.setdefault(absence_in_words(each.effects), []).append(each.metric)
     if groups:
         yield "; ".join(f"{words} on {some(names)}" for words, names in groups.items())
     said = [each for each in copies if not each.column.is_derived]

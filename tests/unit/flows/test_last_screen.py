@@ -1,0 +1,74 @@
+"""The last screen of a sweep has few sentences, one claim on a line, and a table for the rest."""
+
+import io
+import re
+from dataclasses import replace
+
+import numpy as np
+from rich.console import Console
+
+from quorumlab.flows.terminal.findings import in_short, show_findings
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.text.doubts import Doubt
+from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
+
+
+def shop(seed, tills, speed):
+    noise = np.random.default_rng(seed).normal(0, 1e-4)
+    return {
+        "wait": 36 / (tills * speed) + noise,
+        "cost": 8 * tills + noise,
+        "mood": 10 - 4 * (tills - 2) ** 2 + speed + noise,
+        "tips": 20 + 3 * tills * (speed - 2) + noise,
+    }
+
+
+def findings_of(model):
+    runs = runs_of(model, grid(tills=[1, 2, 3], speed=[1, 2, 3]))
+    return findings_of_points(labels_of(runs), runs, report_of(runs))
+
+
+def lines_of(found):
+    console = Console(file=io.StringIO(), width=100)
+    show_findings(in_short(found), console)
+    return [line.rstrip() for line in console.file.getvalue().splitlines()]
+
+
+def test_table_has_the_shape_and_the_ends_of_each_outcome():
+    lines = lines_of(findings_of(shop))
+    rows = {name: cells for name, *cells in (re.split(r" {2,}", line) for line in lines)}
+    assert rows["outcome"] == ["tills: 1 to 3", "speed: 1 to 3"]
+    assert rows["wait"] == ["falls, 22 to 7.33"] * 2  # 36 * (1 + 1/2 + 1/3) / 3 = 22
+    assert rows["cost"] == ["rises, 8 to 24", "no effect"]
+    assert rows["mood"] == ["peaks near 2, 8 to 12 to 8", "rises, 8.33 to 10.3"]
+    assert sorted(re.findall("rises|falls|speed", rows["tips"][0])) == ["falls", "rises", "speed"]
+    answer = lines[1 : lines.index("")]
+    assert [line[:6] for line in answer if line.startswith("•")] == ["• wait"]
+    assert max(len(re.findall(r"\d[\d.]*", line)) for line in answer) <= 4
+
+
+def test_sentence_with_a_caution_stays():
+    def model(seed, tills, speed):
+        lacking = {"cost": None} if (seed, tills, speed) == (0, 1, 1) else {}
+        return shop(seed, tills, speed) | lacking
+
+    assert "1 of 45 runs has no finite value" in " ".join(
+        " ".join(lines_of(findings_of(model))).split()
+    )
+
+
+def test_what_only_costs_time_is_no_warning():
+    doubts = Doubt("warm-up-not-shared", "It takes longer"), Doubt("no-seed", "It may be wrong")
+    lines = lines_of(replace(findings_of(shop), warnings=doubts))
+    assert {"note: It takes longer", "warning: It may be wrong"} <= {*lines}
+
+
+def test_line_of_the_binding_wraps_under_its_text():
+    console = Console(file=io.StringIO(), width=30)
+    Terminal(console).note("metrics  happy, pct_happy, population, from Mesa's table")
+    assert console.file.getvalue().splitlines() == [
+        "metrics  happy, pct_happy,",
+        "         population, from",
+        "         Mesa's table",
+    ]
