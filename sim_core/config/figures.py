@@ -45,7 +45,7 @@ class Figure(Frozen):
     color: Names = Field((), max_length=3)
     """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
     facet: Names = Field((), max_length=2)
-    """The factor that makes panels, or two for their columns and rows."""
+    """The factor that makes panels, or two for their columns and rows. `outcome` makes a panel for each `y`."""
     where: dict[str, Any] = Field({}, max_length=50)
     """The values of the points to draw, as in {loss: 0.5}."""
     relative_to: dict[str, Any] = Field({}, max_length=50)
@@ -65,8 +65,8 @@ class Figure(Frozen):
             raise ValueError(
                 "shares take no color, relative_to or log. For another factor, use facet"
             )
-        if self.kind in ("heatmap", "box") and len(self.y) > 1:
-            raise ValueError(f"kind: {self.kind} draws one y. Describe a figure for each")
+        if self.kind in ("heatmap", "box") and len(self.y) > 1 and "outcome" not in self.facet:
+            raise ValueError(f"kind: {self.kind} draws one y. For a panel each, add facet: outcome")
         return self
 
 

@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.comparison.sweeps.clauses import condition_in_words
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_PANELS, Response, Sweep
 from quorumlab.sim_core.analysis.comparison.sweeps.joining import conditions_of_block
-from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups
+from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups, varying_axes
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 
@@ -168,6 +168,9 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
         line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
         ends = [f"{values[k]:z{form}} at {curve.factor.text(curve.levels[k])}" for k in (0, -1)]
         name = f"{curve.factor.name}, where {where}" if where else curve.factor.name
+        averaged = [factors[k].name for k in varying_axes(codes[curve.cells]) if k != curve.axis]
+        if averaged:
+            name += f" (mean over {some(averaged)})"
         rows.append(Row(name, [ends[0], line[:BAR], ends[1]]))
     some_only = f" (the first {len(rows)} of {len(curves)})" if len(rows) < len(curves) else ""
     title = f"Means of {first.column.words} along each factor{some_only}"

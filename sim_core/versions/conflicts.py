@@ -35,7 +35,9 @@ def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[Do
     """Yield a warning for each shared file whose last writer ended while this run was running."""
     for path in sorted(map(Path, opened.written.keys() - opened.appended.keys())):
         is_shared = path.is_file() and not checkout.is_private(path)
-        if is_shared and not is_ignored(checkout.version, str(path)):
+        # A cache is meant to be shared. Other ignored files may hold results.
+        is_cache = ".cache" in path.parts and is_ignored(checkout.version, str(path))
+        if is_shared and not is_cache:
             last_end = _mark(str(path.resolve()))
             try:
                 last_end.touch(exist_ok=False)

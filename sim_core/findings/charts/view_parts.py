@@ -71,7 +71,7 @@ TEMPLATES: dict[str, Spec] = {
         "transform": [_ON_LINES],
         "layer": [
             _layer({"type": "area", "opacity": 0.15}, _MEANS, {"filter": "datum.cells == 1"}, **_ALONG, y=_up("low"), y2={"field": "high"}, detail=_GROUP),
-            _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "(datum.k % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
+            _layer({"type": "circle", "size": 26, "opacity": "$runs_opacity", "xOffset": {"expr": "((datum.k + 2) % 5 - 2) * 2.5"}}, {"calculate": "sequence(length(datum.runs))", "as": "places"}, {"flatten": ["runs", "places"], "as": ["run", "k"]}, **_ALONG, y=_up("run")),
             _layer({"type": "line", "opacity": "$mean_opacity"}, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), strokeDash="$dash", detail=_GROUP),
             _layer({"type": "circle", "size": 45, "opacity": "$mean_opacity"}, _MEASURED, _MEANS, _BALANCED, **_ALONG, y=_up("mean"), tooltip="$tooltip"),
             _layer(_AT_FOOT, _MEANS, _BALANCED, _LOST, x="$x", tooltip="$tooltip"),

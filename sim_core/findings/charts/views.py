@@ -63,6 +63,8 @@ ENTRY = "entry"
 """The field that tells several metrics on one axis apart."""
 CROWDED = 0.02
 """An axis is logarithmic if most means would lie within this share of a linear one."""
+WIDEST = 3.0
+"""Intervals are left out if one is this many times as wide as the range of all runs, as with two runs."""
 NOTES = {
     "curves": "mean with 95 % interval",
     "map": "means",
@@ -362,6 +364,9 @@ class Views:
             table = table.assign(low=np.nan, high=np.nan)
             notes["curves"] = f"means, whose 95 % intervals are about ± {plain(width.median() / 2)}"
             notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
+        elif len(width) and width.max() > WIDEST * (values["value"].max() - values["value"].min()):
+            table = table.assign(low=np.nan, high=np.nan)
+            notes["curves"] = notes["panel"] = "means, of too few runs for useful intervals"
         if (is_split or len(self.factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
             some = values.dropna().groupby("label").head(MAX_DOTS // len(labels))
             dots = some.groupby("label")["value"].agg(list).to_dict()

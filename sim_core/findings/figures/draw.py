@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, cast
 
 import altair as alt
 
@@ -42,11 +42,12 @@ from quorumlab.sim_core.findings.figures.roles import (
     Settings,
     controls_of,
     is_factor,
+    panels_of,
     roles_of,
 )
 from quorumlab.sim_core.runs.point_values import plain_name
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.runs.slices import factor_names, in_words, selected
+from quorumlab.sim_core.runs.slices import conditions_of, factor_names, in_words, selected
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
@@ -100,6 +101,13 @@ def draw(figure: Figure, source: Source) -> alt.TopLevelMixin:
     """
     if not source.finished or not (figure.y or source.outcomes):
         raise UserError("no run has a result to draw")
+    panels: list[Any] = [_panel(each, source) for each in panels_of(figure, source.settings)]
+    if len(panels) == 1:
+        return cast("alt.TopLevelMixin", panels[0])
+    return alt.concat(*panels, columns=1 if figure.facet[1:] else 2)
+
+
+def _panel(figure: Figure, source: Source) -> alt.TopLevelMixin:
     figure, names = _with_entries(figure, source)
     if figure.x == STEP:
         return _over_steps(figure, names, source)
@@ -112,6 +120,11 @@ def draw(figure: Figure, source: Source) -> alt.TopLevelMixin:
     roles = roles_of(figure, source.points, source.settings, x_is_factor=is_over_factor)
     theories = [name for name in names if values.is_theory(name, source.finished)]
     runs = values.with_values(_with_x(source, across), list(names), source.ledger)
+    if len(theories) == len(names):
+        raise UserError(
+            f"y: {some(theories)} is no result, but follows from the settings. "
+            f"The results are {some(source.outcomes)}"
+        )
     notes = [values.what_it_is(name, runs, source.series) for name in (*across, *names)]
     title = _title(figure, names)
     if figure.relative_to:
@@ -222,9 +235,8 @@ def _frame(
         layout.factors,
     )
     views = Views(layout, own, sweep if is_same else None)
-    words = "; ".join(
-        filter(None, [*notes, f"where {in_words(figure.where)}" if figure.where else ""])
-    )
+    where = {**conditions_of(figure.where), **roles.fixed}
+    words = "; ".join(filter(None, [*notes, f"where {in_words(where)}" if where else ""]))
     return Frame(figure, roles, own, views, names, [words] if words else [])
 
 

@@ -7,7 +7,9 @@ gives the values `gossip, fanout 2`, `gossip, fanout 4` and `flood`, since flood
 
 from __future__ import annotations
 
+import json
 import math
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -25,7 +27,10 @@ from quorumlab.sim_core.runs.slices import PART, conditions_of, factor_names, se
 from quorumlab.sim_core.text.messages import expect_known, similar_names
 
 POINT = "point"
+OUTCOME = "outcome"
+"""As a facet, it gives each value of `y` its own panel and axis."""
 MAX_PANELS = 12
+ONE_NUMBER = re.compile(r"\[-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?\]")
 Settings = Mapping[str, Mapping[str, Any]]
 """The `settings_of_point` by label."""
 
@@ -88,6 +93,16 @@ class Roles:
                 found.append(name)
         return found
 
+    @property
+    def fixed(self) -> dict[str, Any]:
+        """The factors that have one value in all `cells`, though they vary in the lines of other factors."""
+        codes = self.layout.codes[self.cells]
+        return {
+            factor.name: factor.levels[codes[0, axis]]
+            for axis, factor in enumerate(self.layout.factors)
+            if axis not in self.shown and len(factor.levels) > 1 and not np.ptp(codes[:, axis])
+        }
+
     def expect_balanced(self, kind: str) -> None:
         """Check that a kind of chart may pool the runs of the cells that agree in all roles.
 
@@ -104,6 +119,15 @@ class Roles:
 def is_factor(name: str, settings: Settings) -> bool:
     """Return whether a name in a figure stands for a setting, and not for a result."""
     return name == POINT or any(name in own for own in settings.values())
+
+
+def panels_of(figure: Figure, settings: Settings) -> list[Figure]:
+    """Return a figure for each value of `y` if the facet is `outcome`, or else the figure itself."""
+    if OUTCOME not in figure.facet or is_factor(OUTCOME, settings):
+        return [figure]
+    facet = tuple(name for name in figure.facet if name != OUTCOME)
+    values = [(name,) for name in figure.y] or [()]
+    return [figure.model_copy(update={"y": y, "facet": facet}) for y in values]
 
 
 def roles_of(
@@ -186,7 +210,18 @@ def _columns(
             columns = {other: [own[place] for place in places] for other, own in columns.items()}
             values = [part for parts in values for part in parts]
         columns.setdefault(name, values)
-    return cells, columns
+    return cells, {name: _unwrapped(values) for name, values in columns.items()}
+
+
+def _unwrapped(values: list[Any]) -> list[Any]:
+    """Return the numbers of lists that have one number each. A script that loops over a list is swept so.
+
+    >>> _unwrapped(["[0.5]", "[2]"]), _unwrapped(["[1]", "[1, 2]"])
+    ([0.5, 2], ['[1]', '[1, 2]'])
+    """
+    if all(isinstance(value, str) and ONE_NUMBER.fullmatch(value) for value in values):
+        return [json.loads(value)[0] for value in values]
+    return values
 
 
 def _without_followers(columns: dict[str, list[Any]], roles: Sequence[str]) -> dict[str, list[Any]]:
@@ -263,7 +298,8 @@ def expect_drawable(
     Raises:
         ConfigurationError: A figure cannot be drawn from these points.
     """
-    for name, figure in figures.items():
+    for name, whole in figures.items():
+        figure = panels_of(whole, settings)[0]
         x = figure.x or STEP
         is_misspelt = x != STEP and bool(similar_names(x, factor_names(settings), likeness=0.8))
         try:

@@ -59,7 +59,10 @@ OVERRIDES = {
         ],
         "more than limits.max_runs=1000000",
     ),
-    "in a point": ([f"+points.a=['simulation.nodes=shuffle({HUGE})']"], "points.a: Sweep"),
+    "in a point": (
+        [f"+points.a=['simulation.nodes=shuffle({HUGE})']"],
+        "points.a: simulation.nodes: the sweep",
+    ),
     "interpolations": (
         ["+v0=x", *(f"+v{n + 1}='" + f"${{v{n}}}" * 10 + "'" for n in range(9))],
         "v5: more than 100,000 values",

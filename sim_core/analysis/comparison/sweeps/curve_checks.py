@@ -91,7 +91,8 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
         variance = max(variance, float(np.median(pairwise(curve.judged)[0].variances)))
     if size >= min(SURE_TURN * np.sqrt(variance), LARGE_SETBACK * np.ptp(values)):
         return shape
-    return Shape.RISES if values[-1] > values[0] else Shape.FALLS
+    overall = Shape.RISES if values[-1] > values[0] else Shape.FALLS
+    return shape if curve.surface.is_by_ratios and turns_back(curve, overall) else overall
 
 
 def is_turn(curve: Curve, shape: Shape, level: Any) -> bool:
@@ -155,11 +156,17 @@ def is_steady(curve: Curve, shape: Shape, alpha: float) -> bool:
 
 
 def turns_back(curve: Curve, shape: Shape) -> bool:
-    """Return whether a setback is too large for "overall", though too uncertain to name a turn."""
-    moves = pairwise(curve.judged)[0]
-    setbacks = -moves.values if shape == Shape.RISES else moves.values
-    least = np.maximum(moves.margins(0.1), LARGE_SETBACK * np.ptp(curve.judged.values))
-    return bool((setbacks > least).any())
+    """Return whether a setback is too large for "overall", though too uncertain to name a turn.
+
+    Logarithms flatten a hump among the large means, as in 1, 150 and 45. So the means are asked too.
+    """
+    for means in (curve.judged, curve.means) if curve.surface.is_by_ratios else (curve.means,):
+        moves = pairwise(means)[0]
+        setbacks = -moves.values if shape == Shape.RISES else moves.values
+        least = np.maximum(moves.margins(0.1), LARGE_SETBACK * np.ptp(means.values))
+        if (setbacks > least).any():
+            return True
+    return False
 
 
 def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple[Threshold, ...]:

@@ -65,6 +65,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
     picture("answer")
+    page.goto("about:blank")  # or a request of Prefect's page would count as the dashboard's
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
     page.goto(f"{dashboard.address}/?experiment=Two-quotas")
     expect(dashboard.tile("Runs finished")).to_contain_text("10")

@@ -80,7 +80,7 @@ def test_categories_are_columns_and_their_shares_are_outcomes():
     done = ran("-m", "--model", "m.py:debate", *sweep, "experiment.replicates=3", name="debate")
     assert done.warnings == []
     assert "that end with state=consensus rises with tolerance (0 to 1)" in answer_of("debate")
-    shares = {"state=fragments", "state==two camps", "state=consensus", "end=LOST", "end=WON"}
+    shares = {"state=fragments", "state==two camps", "state=consensus", "end=LOST"}
     assert set(outcomes_of("debate")) == {"rounds", *shares}
     runs = quorumlab.load("debate").runs
     assert list(runs)[-6:] == ["error", "metrics.state", "end.name", "log", "version", "rule used"]

@@ -108,6 +108,30 @@ def test_boxes_and_cumulative_curves():
     assert len(curve) == len(values)
 
 
+def test_each_outcome_can_have_its_own_panel():
+    runs, table = experiment(GOSSIP)
+    chart = chart_of(runs, x="churn", y=["y", "cost"], color="fanout", facet="outcome")
+    expected = table.groupby(["fanout", "churn"])[["y", "cost"]].mean()
+    assert drawn_means(chart) == approx(expected.to_numpy().ravel())
+    assert [panel.title["text"] for panel in chart.concat] == ["y", "cost"]
+
+
+def test_list_of_one_number_is_a_number():
+    runs = runs_of(lambda seed, rates: seed + float(rates[0]), grid(rates=[[0.5], [10], [2]]))
+    data = chart_of(runs, x="rates").data
+    assert dict(zip(data["f0"], data["mean"], strict=True)) == {0.5: 2.5, 10: 12, 2: 4}
+
+
+def test_figure_names_the_value_at_which_its_line_lies():
+    runs, _ = experiment(grid(fanout=[2], churn=[0, 1, 2]) + grid(fanout=[3, 4], churn=[1]))
+    assert chart_of(runs, x="fanout", y="y").title["subtitle"][-1] == "where churn is 1"
+
+
+def test_intervals_of_two_runs_do_not_flatten_the_means():
+    runs = runs_of(lambda seed, size: size * (1 + seed), grid(size=[1, 2, 3]), 2)
+    assert chart_of(runs, x="size").data["high"].isna().all()
+
+
 def test_shares():
     runs, table = experiment(GOSSIP)
     data = chart_of(runs, x="churn", y=["y", "cost"], kind="shares").data
@@ -141,6 +165,7 @@ def test_time_courses(relative_to):
         ({"x": "churn", "color": "fanuot"}, r"did you mean fanout\?"),
         ({"x": "chrun"}, r"did you mean churn\?"),
         ({"x": "churn", "y": "cots"}, r"did you mean cost\?"),
+        ({"x": "churn", "y": "fanout"}, "fanout is no result"),
         ({"x": "churn", "where": {"churn": 1}}, "all these points have the same churn"),
         ({"x": "churn", "color": "y", "kind": "heatmap"}, "x and color are the two factors"),
         ({"x": "churn", "relative_to": {"churn": [0, 1]}}, "so that each point has one control"),

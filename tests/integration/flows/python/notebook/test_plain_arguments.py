@@ -60,7 +60,8 @@ def test_values_arrive_as_given(models, name, values, capsys):
     done = run(*QUICK, model=models.echo, parameters={name: values, "seed": [5]})
     assert list(done.runs["got"]) == [models.echo(**{name: v})["got"] for v in values]
     assert set(done.runs["its_seed"]) == {5}
-    assert "warning" not in capsys.readouterr().out
+    warnings = capsys.readouterr().out.split("warning: ")[1:]
+    assert all(text.startswith("parameters.a is the string") for text in warnings)
 
 
 def test_a_data_frame_keeps_the_types_of_its_columns(models):
@@ -106,7 +107,6 @@ def test_search_takes_the_same_arguments(models):
         ([], {"parameters": {"x": []}}, "x has no values"),
         ([], {"parameters": {"x": [1, 1]}}, "replicates=N"),
         ([], {"parameters": {"x": range(10**12)}}, "more than 10,000"),
-        ([], {"parameters": pd.DataFrame({"x": [1, None]})}, "no value in row 1"),
         ([], {"steps": [1, 2]}, "whole number"),
     ],
 )

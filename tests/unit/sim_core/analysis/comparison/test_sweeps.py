@@ -63,6 +63,13 @@ def test_shape_of_a_curve(mean, shape, between, how):
     assert (found["p_holm"] is None) == ("sd" in how or "replicates" in how)
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_hump_among_means_that_span_powers_of_ten_is_no_rise(seed):
+    rng, means = np.random.default_rng(seed), [1, 50, 150, 170, 140, 45]
+    runs = runs_of(lambda _, a: means[a] * rng.exponential(), grid(a=range(6)), 25)
+    assert "rises" not in said(runs)
+
+
 @pytest.mark.parametrize("scale", [1e-200, 1e200])
 def test_units_change_nothing(scale):
     usual, scaled = (effects(noisy(lambda a, b, s=s: s * a * b, SQUARE, s)) for s in (1, scale))
