@@ -126,7 +126,7 @@ def panels_of(figure: Figure, settings: Settings) -> list[Figure]:
     if OUTCOME not in figure.facet or is_factor(OUTCOME, settings):
         return [figure]
     facet = tuple(name for name in figure.facet if name != OUTCOME)
-    values = [(name,) for name in figure.y] or [()]
+    values = [figure.y[k : k + 1] for k in range(max(1, len(figure.y)))]
     return [figure.model_copy(update={"y": y, "facet": facet}) for y in values]
 
 

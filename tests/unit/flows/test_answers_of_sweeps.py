@@ -13,8 +13,10 @@ from rich.console import Console
 import quorumlab
 from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.config.figures import Figure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.charts.theme import render_chart
+from quorumlab.sim_core.findings.figures.draw import Source, draw
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.tasks.prefect.artifacts import inline_figure
@@ -94,25 +96,24 @@ def test_closer_look_can_be_followed(swept):
     "levels", [[0.125, 0.25, 1234567], [1e-6, 0.001, 1], [1.0001, 1.0002, 1.0003]]
 )
 def test_ticks_are_the_simulated_values(levels):
-    chart = findings_of(lambda k, a: a + k, grid(a=levels)).views().chosen(None, "a", None, [])
+    chart = draw(Figure(x="a"), Source(runs_of(lambda k, a: a + k, grid(a=levels), 2)))
     assert list(map(float, texts_in(chart)[:3])) == levels
 
 
 def test_reader_chooses_the_roles_of_factors():
-    views = findings_of(
-        lambda k, a, b, c: 50 + a + b + k, grid(a=[1, 2, 3], b=[1, 2], c=range(13))
-    ).views()
-    texts = texts_in(views.chosen("y", "parameters.a", None, ["b"]))
+    points = grid(a=[1, 2, 3], b=[1, 2], c=range(13))
+    source = Source(runs_of(lambda k, a, b, c: 50 + a + b + k, points, 2))
+    texts = texts_in(draw(Figure(y="y", x="parameters.a", facet="b"), source))
     assert {"b 1", "b 2", "mean over c; runs per point: 2"} <= {*texts}
     assert "0" not in texts  # the axis spans the values
     for roles, advice in [
-        (("z", None, []), "a, b"),
-        (("a", "a", []), "different"),
-        (("a", None, ["c"]), "x or color"),
+        ({"x": "z"}, "a, b"),
+        ({"x": "a", "color": "a"}, "different"),
+        ({"x": "a", "facet": "c"}, "x or color"),
     ]:
         with pytest.raises(UserError, match=advice):
-            views.chosen("y", *roles)
-    assert "c" in texts_in(views.chosen("y", "a", "c", []))
+            draw(Figure(y="y", **roles), source)
+    assert "c" in texts_in(draw(Figure(y="y", x="a", color="c"), source))
 
 
 def test_large_grid_keeps_its_spike_and_its_failure_on_the_screen():
@@ -124,7 +125,7 @@ def test_large_grid_keeps_its_spike_and_its_failure_on_the_screen():
     assert len(printed.splitlines()) <= 27
     assert "2 of 1,800 runs failed, at a 5, b 23" in printed.splitlines()[1]
     assert {"777", "failed"} <= {*printed.partition("columns)")[2].split()}
-    assert texts_in(found.views().chosen(None, None, None, [])).count("×") == 1
+    assert texts_in(found.views().best_chart("y")).count("×") == 1
 
 
 def test_last_of_forty_metrics_is_found():
@@ -145,7 +146,7 @@ def test_five_factors_with_texts():
     found = findings_of(lambda k, a, b, c, d, rule: a + 10 * (rule == "$y") + k, points, 3)
     expected = "rises with a (7 to 9); differs with rule (from 3 at [red]x to 13 at $y); no effect of b, c and d"
     assert expected in " ".join(screen(found).split())
-    assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(found.views().chosen(None, None, None, []))}
+    assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(found.views().best_chart("y"))}
 
 
 def test_terminal_and_status_show_provisional_means(tmp_path, monkeypatch):

@@ -174,7 +174,10 @@ def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> N
         text = re.sub(
             '<script id="views" type="application/json">[^<]*</script>', "", file.read_text("utf-8")
         )
-        for script in (vega_script(), (FOLDER / "explorer.js").read_text("utf-8")):
+        own = [
+            (FOLDER / f"{name}.js").read_text("utf-8") for name in ("embed", "explorer", "sorting")
+        ]
+        for script in (vega_script(), *own):
             text = text.replace(f"<script>{script}</script>", "")
         assert not re.search(r"<(script|link|img|iframe|object|a|use)\b|\son\w+=|@import", text)
         allowed = {"http://www.w3.org/2000/svg", "http://www.w3.org/1999/xlink"}
