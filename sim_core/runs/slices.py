@@ -4,7 +4,7 @@ A factor is named as in an answer (`loss`), or by its key (`parameters.loss`). `
 of a study. A point is selected if it has one of the given values of each factor:
 
 >>> points = {"a": {"loss": 0.0, "copies": 1}, "b": {"loss": 0.5, "copies": 1}}
->>> selected(points, {"loss": "0.50"}), selected(points, {"parameters.copies": [1, 2 - 1]})
+>>> selected(points, {"loss": "0.50"}), selected(points, {"loss": [0, 0.5]})
 (['b'], ['a', 'b'])
 
 A value from a command line is a string, so numbers are compared as numbers, to the digits that an answer
