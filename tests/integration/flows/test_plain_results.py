@@ -70,8 +70,7 @@ def test_a_single_point_has_its_parameters_and_a_chart():
     done = swept("shop", speed=4)
     assert done.means[["speed", "wait"]].to_numpy().tolist() == [[4, 4]]
     assert drawn(done.plot("wait"), "value") == [3, 4, 5]
-    with pytest.raises(UserError, match="no factors"):
-        done.plot(x="speed", y="wait")
+    assert done.plot(x="speed", y="wait").data[["f0", "mean"]].to_numpy().tolist() == [[4, 4]]
 
 
 def test_a_result_with_the_name_of_a_parameter_hides_nothing():

@@ -54,7 +54,8 @@ def composed(*overrides):
 
 def claims(*words):
     """Return the clauses of the first sentence, without their numbers."""
-    first = re.search(r"• \w+ (.*)", call("compare", *words, columns=600).out)[1]
+    lines = re.search(r"• \w+ (.*(\n  .*)*)", call("compare", *words, columns=600).out)[1]
+    first = " ".join(lines.split())
     return sorted(re.sub(r" \([^)]*\)", "", first).strip().split("; "))
 
 
