@@ -186,6 +186,13 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             raise ConfigurationError(
                 "the built-in model has no such section", key=key, advice=how_to_choose()
             )
+        elif key == "program" and values["model"] == FIRST_MODEL:
+            raise ConfigurationError(
+                "the built-in model has no such key",
+                key=key,
+                advice="To name your model in this file, add the line "
+                "`defaults: [{override /model: external}]` above it",
+            )
         elif files_read():
             expect_known("key", [key], known, key)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.analysis.categories import share_outcomes
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.interventions import intervention_doubts
@@ -19,6 +20,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt, merged
 
 LAST_VALUE = "last-value"
+ONLY_CATEGORIES = "only-categories"
 
 
 def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[str]:
@@ -33,6 +35,8 @@ def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[
     """
     added = dict.fromkeys(each for record in records for each in record.caveats.of_analysis)
     own = [each for each in _of_model(records) if each.code != LAST_VALUE]
+    if any(each.code == ONLY_CATEGORIES for each in own) and _categories_differ(records):
+        own = [each for each in own if each.code != ONLY_CATEGORIES]
     found = [*(each for each in own if each not in added), *added]
     doubts = _open_doubts(records)
     if doubts:
@@ -42,6 +46,12 @@ def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[
         text = "The model gets no seed, so its runs cannot be repeated"
         found.append(Doubt("no-seed", text, advice=_seed_advice(records)))
     return [*found, *intervention_doubts(records), *limitations(records, is_exact=is_exact)]
+
+
+def _categories_differ(records: Sequence[RunRecord]) -> bool:
+    """Return whether some category is a result, and not only a status such as "ok" or a path."""
+    finished = [record for record in records if record.state == State.FINISHED]
+    return any(share_outcomes(finished))
 
 
 def last_value_doubts(records: Sequence[RunRecord]) -> list[Doubt]:

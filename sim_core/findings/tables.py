@@ -41,6 +41,11 @@ class ReportTable(NamedTuple):
         """Whether all cells are means of one metric, over two factors."""
         return any(len(row.values) > 1 for row in self.rows[:1])
 
+    @property
+    def ends_in_words(self) -> bool:
+        """Whether the last column has words, such as verdicts."""
+        return any(cell[:1].isalpha() for row in self.rows for cell in row.cells[-1:])
+
     def thinned(self, n_rows: int, n_columns: int) -> ReportTable:
         """Return a table of means without the rows and columns that their neighbours imply best."""
         values = np.array([row.values for row in self.rows])

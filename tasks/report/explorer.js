@@ -22,6 +22,8 @@
       runs_opacity: metric.runs_opacity, mean_opacity: metric.mean_opacity,
       keys: used.flatMap((factor) => factor.keys),
       tooltip: [...used.map((factor) => factor.tooltip), ...metric.tooltip],
+      cell_width: x.cell_width,
+      cell_height: colour.cell_height,
       is_labelled: x.is_small && colour.is_small && !panels.length ? "isValid(datum.mean)" : "false",
     };
     if (view.kind === "curves") parts.keys.push(x.group);
@@ -30,7 +32,7 @@
     const averaged = hidden.filter((k) => x.averaged.includes(k) || view.kind === "map");
     const apart = hidden.filter((k) => !averaged.includes(k));
     let note = averaged.length ? `mean over ${names(averaged)}` : metric.notes[view.kind];
-    if (apart.length) note += `; apart for each ${names(apart)}`;
+    if (apart.length) note += `; a separate curve for each ${names(apart)}`;
     const kind = view.kind === "curves" ? x.curves : view.kind;
     const text = kind === "map" ? metric.map_title : metric.title;
     const { layer, transform } = JSON.parse(JSON.stringify(page.templates[kind]), (_, value) =>

@@ -91,7 +91,7 @@ TEMPLATES: dict[str, Spec] = {
         "transform": [_MEANS, _BALANCED, {"joinaggregate": _ENDS}],
         "layer": [
             _layer({"type": "rect", "color": GRID}, _LOST, **_CELL, tooltip="$tooltip"),
-            _layer({"type": "rect"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": None, "scale": "$shades", "legend": GRADIENT}),
+            _layer({"type": "rect", "width": "$cell_width", "height": "$cell_height"}, **_CELL, tooltip="$tooltip", fill={"field": "mean", "type": "quantitative", "title": None, "scale": "$shades", "legend": GRADIENT}),
             _layer({"type": "text", "fontSize": 11}, {"filter": "$is_labelled"}, **_CELL, tooltip="$tooltip", text={"field": "mean", "type": "quantitative", "format": "$format"}, color={"condition": _ON_LIGHT, "value": "white"}),
             _layer(_CROSS | {"dx": {"expr": "isValid(datum.mean) ? 15 : 0"}}, _LOST, **_CELL, tooltip="$tooltip"),
         ],
@@ -157,8 +157,8 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
     angle = -40 if is_long else 0
     axis = {"ticks": False, "domain": False, "labelAngle": angle, "values": texts[::stride]}
     axis |= {
-        "labelOverlap": "greedy" if factor.is_number else False,
-        "labelSeparation": 3,
+        "labelOverlap": "parity" if factor.is_number else False,
+        "labelSeparation": 5,
         "labelPadding": 5,
         "tickCount": len(texts),
     }
@@ -198,6 +198,9 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
         "effect": "mean" if is_grid else f"e{k}",
         "bin": x | {"field": f"b{k}"},
         "across": across if is_grid else None,
+        # Cells overlap by about half a pixel, or the background would show between them as lines.
+        "cell_width": {"band": 1 + len(texts) / 500},
+        "cell_height": {"band": 1 + len(texts) / 300},
         "categories": across,
         "down": named | down if is_grid else None,
         "panel": panel if len(texts) <= MAX_PANELS else None,

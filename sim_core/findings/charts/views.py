@@ -232,7 +232,8 @@ class Views:
         is_labelled = x["is_small"] and colour["is_small"] and not panels
         parts = {
             **{name: x[name] for name in ("x", "bin", "effect", "across", "group", "is_on_line")},
-            **{name: colour.get(name) for name in ("color", "dash", "down", "offset")},
+            "cell_width": x["cell_width"],
+            **{n: colour.get(n) for n in ("color", "dash", "down", "offset", "cell_height")},
             **{name: metric[name] for name in OF_METRIC},
             "tooltip": [*(factor["tooltip"] for factor in used), *metric["tooltip"]],
             "is_labelled": "isValid(datum.mean)" if is_labelled else "false",
@@ -250,7 +251,9 @@ class Views:
         if averaged:
             note = f"mean over {', '.join(self.factors[k]['name'] for k in averaged)}"
         if apart:
-            note += f"; apart for each {', '.join(self.factors[k]['name'] for k in apart)}"
+            note += (
+                f"; a separate curve for each {', '.join(self.factors[k]['name'] for k in apart)}"
+            )
         kind = x["curves"] if view.kind == "curves" else view.kind
         template = _filled(view_parts.TEMPLATES[kind], parts)
         layers = template.pop("layer")

@@ -104,7 +104,9 @@ def draw(figure: Figure, source: Source) -> alt.TopLevelMixin:
     panels: list[Any] = [_panel(each, source) for each in panels_of(figure, source.settings)]
     if len(panels) == 1:
         return cast("alt.TopLevelMixin", panels[0])
-    return alt.concat(*panels, columns=1 if figure.facet[1:] else 2)
+    # Each outcome has its own range of shades, and each category its own values.
+    own = {"fill": "independent"} | ({} if figure.color else {"color": "independent"})
+    return alt.concat(*panels, columns=1 if figure.facet[1:] else 2, resolve={"scale": own})
 
 
 def _panel(figure: Figure, source: Source) -> alt.TopLevelMixin:

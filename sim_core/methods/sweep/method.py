@@ -62,8 +62,9 @@ class SweepMethod(Method):
     def conclude(self, so_far: History) -> Findings:
         """Say how the results depend on the factors, or how named points compare."""
         where = self.config.comparison.where
-        question = self._question(so_far.within(where))
         whole = so_far.with_outcomes() if self._has_outcomes else so_far
+        # A model that reports only categories has no metric before its shares are chosen.
+        question = self._question((so_far if so_far.results.main_metrics else whole).within(where))
         # The outcomes of all points go to MLflow and to the table of means.
         outcomes = whole.results if whole.results.meanings.outcomes else None
         found = self._concluded(whole.within(where), question and replace(question, where={}))

@@ -130,14 +130,20 @@ class Check:
         return effects_of_reporters(request, ask)
 
     def _by_script(self, done: Response, ask: Ask) -> Details:
+        has_only_categories = not done["metrics"] and bool(done.get("categories"))
         try:
-            differences, compared = self._compare(done, self._repeat(done, ask))
+            if has_only_categories:
+                differences, compared = self._other_categories(done, ask), set[str]()
+            else:
+                differences, compared = self._compare(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
             first, _, rest = error.problem.partition("\n")
             reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
             text = "The seed could not be checked, because a repeat failed: {subjects}"
             return {"warnings": [Doubt("seed-unchecked", text, (reason,)).to_json()]}
         left_out = sorted(_defined(done["metrics"]) - compared)
+        if not differences and has_only_categories:
+            return {}  # one of a few values often recurs by chance, so this proves nothing
         if not differences and (left_out or not compared):
             names = tuple(left_out[:SHOWN]) or ("any metric",)
             return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
@@ -151,6 +157,13 @@ class Check:
             f"{advice} To repeat one by hand: quorumlab replay RUN --script",
         )
         return {"reproducible": False, "warnings": [doubt.to_json()]}
+
+    def _other_categories(self, done: Response, ask: Ask) -> Differences:
+        """Repeat the run itself, since its script prints only numbers. Return the categories that differ."""
+        *_, last = ask(prepared_request(self._settings, self._replicate, self._loaded))
+        again = last.get("categories", {})
+        pairs = {name: (value, again.get(name)) for name, value in done["categories"].items()}
+        return {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
 
     def _repeat(self, done: Response, ask: Ask) -> list[Response]:
         """Return the steps and the results of the script."""

@@ -26,6 +26,9 @@ def debate(tolerance=0.1, rule="mean", seed=0):
 def verdict(n=0):
     return ["open", "guilty", os.urandom(8).hex()][n]
 
+def allele(fitness=0.5, seed=0):
+    return {"fate": "fixed" if random.Random(seed).random() < fitness else "lost"}
+
 class Person:
     health = "well"
 
@@ -96,6 +99,18 @@ def test_a_model_may_report_nothing_but_a_category():
     assert "result=open" in answer_of("verdict")
     assert call("replay", done.keys[0]).code == 0
     assert "the replay is different" in call("replay", done.keys[-1]).out
+
+
+def test_a_sweep_of_a_category_alone_gets_a_direction_and_no_warning():
+    sweep = ("parameters.fitness=0,0.5,1", "experiment.replicates=6", "output.tables=true")
+    done = ran("-m", "--model", "m.py:allele", *sweep, name="allele")
+    assert done.warnings == []
+    assert "fate=lost falls with fitness" in " ".join(done.said.split())
+
+
+def test_a_category_that_the_seed_does_not_decide_gets_a_warning():
+    done = ran("--model", "m.py:verdict", "parameters.n=2", name="chance")
+    assert any("Two runs with the same seed differ in result" in each for each in done.warnings)
 
 
 def test_a_state_counts_zero_before_it_appears_and_in_runs_without_it():

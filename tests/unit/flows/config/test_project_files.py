@@ -106,6 +106,7 @@ def test_habits_from_hydra_get_their_equivalent(override, advice):
         (GLOBAL + "- a", "KEY: VALUE"),
         (GLOBAL + "simulation: {nodes: many}", "simulation.nodes"),
         (GLOBAL + "simulaton: {nodes: 5}", "did you mean simulation"),
+        (GLOBAL + "program: shop.py:run", "override /model: external"),
         (GLOBAL + "size: ???", "size: this needs a value"),
         (GLOBAL + "simulation: {nodes: '${size}'}", "simulation.nodes: .*size"),
         (GLOBAL + "experiment: {name: '${oc.env:USER}'}", "experiment.name: oc.env"),
