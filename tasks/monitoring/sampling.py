@@ -50,6 +50,7 @@ class ResourceUsage:
         self._first = _traffic()
         self._clock, self._machine = time.monotonic(), _machine_seconds()
         self._spent = {process: cpu for process, (_, cpu) in self._processes().items()}
+        self._parents = _parents_of(self._spent)
 
     def read(self) -> dict[str, float]:
         """Return the current usage. Shared memory is counted once per process."""
@@ -78,16 +79,33 @@ class ResourceUsage:
         if min(seconds, all_seconds) < MIN_RATE_SECONDS:
             return {}
         ours = sum(max(0.0, cpu - self._spent.get(process, 0.0)) for process, cpu in spent.items())
+        # A parent has taken over all the seconds of an ended child, also those that were counted.
+        ours = max(0.0, ours - sum(map(self._spent.__getitem__, self._taken_over(spent))))
         used = busy - self._machine[0]
         self._clock, self._machine, self._spent = now, (busy, total), spent
+        self._parents = _parents_of(spent)
         return {
             "process_tree_cpu_percentage": 100 * ours / seconds,
             "cpu_utilization_percentage": min(100.0, 100 * used / all_seconds),
             "other_programs_cpu_percentage": max(0.0, 100 * (used - ours) / all_seconds),
         }
 
+    def _taken_over(self, living: Iterable[psutil.Process]) -> Iterator[psutil.Process]:
+        """Yield the processes that have ended since the last sample, below one that still lives."""
+        pids = {process.pid for process in living}
+        for process in self._spent:
+            pid = process.pid
+            while pid not in pids and pid in self._parents:
+                pid = self._parents[pid]
+            if pid != process.pid and pid in pids:
+                yield process
+
     def _processes(self) -> dict[psutil.Process, tuple[float, float]]:
-        """Return resident megabytes and processor seconds of each process, this one first."""
+        """Return resident megabytes and processor seconds of each process, this one first.
+
+        The seconds include those of its children that have ended. Most forks of short runs begin and
+        end between two samples.
+        """
         found, family = {}, list[psutil.Process]()
         for root in (self._root, *OUTSIDE_WORKERS):
             with suppress(psutil.Error):  # it has ended
@@ -96,8 +114,18 @@ class ResourceUsage:
             with suppress(psutil.Error):  # it has ended
                 times = process.cpu_times()
                 rss = process.memory_info().rss / MEGABYTE
-                found[process] = rss, float(times.user + times.system)
+                ended = times.children_user + times.children_system
+                found[process] = rss, float(times.user + times.system + ended)
         return found
+
+
+def _parents_of(processes: Iterable[psutil.Process]) -> dict[int, int]:
+    """Return the ID of each process's parent, by its own."""
+    parents = {}
+    for process in processes:
+        with suppress(psutil.Error):  # it has ended
+            parents[process.pid] = process.ppid()
+    return parents
 
 
 def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:

@@ -14,7 +14,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from .protocol import Values, is_own_file
+from .protocol import STDLIB, Values, is_own_file
 
 WELL_KNOWN = frozenset(
     ("numpy", "scipy", "pandas", "numba", "networkx", "sklearn", "statsmodels", "sympy")
@@ -84,6 +84,22 @@ def is_library(name: str) -> bool:
     if place is None:
         return name in sys.modules or name in sys.builtin_module_names
     return not is_own_file(str(place))
+
+
+def is_well_known(package: str) -> bool:
+    """Return whether a top-level module is `WELL_KNOWN`, or part of Python or of this package."""
+    if package == __package__:
+        return True
+    if not is_library(package):
+        return False
+    if package in WELL_KNOWN or package in sys.builtin_module_names:
+        return True
+    try:
+        spec = importlib.util.find_spec(package)
+    except ValueError:  # made at run time
+        return False
+    origin = str(spec and spec.origin)
+    return origin == "frozen" or (origin.startswith(STDLIB) and "-packages/" not in origin)
 
 
 def _place_of(name: str) -> Path | None:

@@ -18,7 +18,8 @@ The order of events:
    But if the child dies, say of a segmentation fault, the server dies of the same signal. quorumlab
    then reports that signal, and starts a new server for the next run.
 
-For example, 100 runs of a Mesa model cost one import and 100 forks. If the model's import opens a
+For example, 100 runs of a Mesa model cost one import and 100 forks. A library that the first
+run imports is imported by the server too, before the second fork (`late_imports`). If the model's import opens a
 socket, all forks would share that socket (see `forking`). The server then replaces itself by an
 interpreter that never imports the model, and each of the 100 runs gets a new interpreter.
 
@@ -39,7 +40,7 @@ import signal
 import sys
 import tempfile
 import time
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import IO, NoReturn, cast
@@ -114,6 +115,9 @@ def main(target: str, mode: str = "") -> None:
         elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
         else:
+            model.late_imports.import_noted(request)
+            if not model.late_imports.may_fork:
+                request["isolation"] = "process"
             model.expect(request)
             isolate(model, request, responses, prepare_forks())
 
@@ -183,7 +187,9 @@ def answer_and_exit(
     Python's full shutdown is slow, so it happens only if a file is open that was not `before`.
     The parent then ends the line of the last response, when that file is complete.
     """
-    last = answer(model, request, responses)
+    is_run = request["task"] is None and request["isolation"] == "fork"
+    with model.late_imports.watching() if is_run else nullcontext():
+        last = answer(model, request, responses)
     has_ended = wait_for_threads()
     end_program()
     if not has_ended and "warnings" in last:

@@ -30,7 +30,6 @@ from __future__ import annotations
 
 import _socket
 import gc
-import importlib.util
 import json
 import os
 import random
@@ -44,9 +43,9 @@ from typing import IO, TYPE_CHECKING, Any
 from . import forking, opened, position
 from .calling.head_start import first_imports
 from .fork_server import serve_forks, short_address
-from .libraries import COPY, WELL_KNOWN, copy, is_library
+from .libraries import COPY, WELL_KNOWN, copy, is_library, is_well_known
 from .messages import Response
-from .protocol import PRINTED, STDLIB
+from .protocol import PRINTED
 from .watcher import start_watcher, stay_until_the_end
 
 if TYPE_CHECKING:
@@ -145,23 +144,13 @@ def _statements(location: str) -> list[str]:
     """Return the statements that Python would execute first, as long as they may be shared."""
     root = Path(sys.path[0])
     if location.endswith(".py"):
-        statements = first_imports(Path(location).absolute(), root, _is_well_known)
+        statements = first_imports(Path(location).absolute(), root, is_well_known)
         return list(takewhile(lambda text: not _brings_others(text), statements))
     package = location.partition(".")[0]
     if is_library(package):  # as in mesa.examples:Schelling
         return [f"import {package}"] if package in WELL_KNOWN else []
     file = root.joinpath(*location.split(".")).with_suffix(".py")
     return _statements(str(file)) if file.is_file() else []
-
-
-def _is_well_known(package: str) -> bool:
-    if not is_library(package):
-        return False
-    if package in WELL_KNOWN or package in sys.builtin_module_names:
-        return True
-    spec = importlib.util.find_spec(package)
-    origin = str(spec and spec.origin)
-    return origin == "frozen" or (origin.startswith(STDLIB) and "-packages/" not in origin)
 
 
 def _brings_others(statement: str) -> bool:

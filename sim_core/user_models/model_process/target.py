@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .calling.loading import is_script, may_be_started, parts_of
+from .late_imports import LateImports
 from .messages import Description, Request, Response
 from .protocol import Unusable
 from .python_model import PythonModel
@@ -39,6 +40,12 @@ class Target:
         self.text = python.target = moved(self.text)
         self.folder = python.folder = Path.cwd()
         python.location, python.import_root = moved(python.location), moved(python.import_root)
+
+    @cached_property
+    def late_imports(self) -> LateImports:
+        """The libraries that the runs of a Python model import."""
+        assert self.python is not None
+        return LateImports(self.python.seeds)
 
     @cached_property
     def _commands(self) -> tuple[Command, Program]:

@@ -1,7 +1,10 @@
 """An oracle for what a sweep claims. It draws a surface with a known formula, adds noise, and checks
 every claim of the answer against the formula. As a program, it prints the share of false answers.
 
-python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show] [--parts]
+python -m tests.support.statistics.claims 2000 [FIRST_SEED] [--show] [--parts] [--fine]
+
+With `--fine`, two factors have 10 to 30 values each, and three or five replicates. A claim that names a
+range of a partner in place of one value is about the mean of its lines.
 
 With `--parts`, only some points of the surface are run: a union of grids, a grid with control points, sweeps
 around a base, or a grid with gaps. Only those points count. A claim must hold on each line that has all the
@@ -22,6 +25,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import MovingTurn
+from quorumlab.sim_core.analysis.comparison.sweeps.ranges import Range
 from quorumlab.sim_core.analysis.comparison.sweeps.slices import description_of
 from tests.support.statistics.sweeps import grid, report_of, runs_of
 
@@ -83,21 +87,25 @@ class Surface:
         return np.log(values) if is_wide else values
 
 
-def draw(seed, *, has_parts=False):
+def draw(seed, *, has_parts=False, is_fine=False):
     rng = np.random.default_rng(seed)
-    n_factors = int(rng.integers(2 if has_parts else 1, 4))
+    n_factors = 2 if is_fine else int(rng.integers(2 if has_parts else 1, 4))
     family = str(rng.choice(ONE_FACTOR if n_factors == 1 else FAMILIES))
     sizes = [rng.integers(4, 10), rng.integers(2, 7), rng.integers(2, 4)][:n_factors]
     if family == "ridge":
         sizes[1] = max(sizes[1], 4)
+    if is_fine:
+        sizes = rng.integers(10, 31, size=2).tolist()
     names = rng.permutation(list("abc"))[:n_factors].tolist()
     levels = {
-        name: _levels(rng, int(n), can_be_text=k > 0)
+        name: list(range(n)) if is_fine else _levels(rng, int(n), can_be_text=k > 0)
         for k, (name, n) in enumerate(zip(names, sizes, strict=True))
     }
     units = np.meshgrid(*(np.linspace(0, 1, n) for n in sizes), indexing="ij")
     truth, is_relative = _formula(rng, family, units), family == "powers of ten"
     replicates, shares_seeds = int(rng.choice([5, 5, 5, 10])), bool(rng.integers(2))
+    if is_fine:
+        replicates = 3 if replicates == 5 else 5
     sd = float(np.exp(rng.uniform(np.log(0.01), np.log(0.3))))
     noise = sd * rng.normal(size=(replicates, *truth.shape))
     if shares_seeds:  # common random numbers move all points of a seed together
@@ -242,6 +250,8 @@ def _faults_of(surface, claim):
         sign = 1 if claim.shape == "peaks" else -1
         for value, best in (claim.first, claim.last):
             lines = sign * surface.judged(_at(surface, claim, claim.partner, value))
+            if isinstance(value, Range):
+                lines = lines.mean(axis=0, keepdims=True)
             if not all(_is_best(line, levels.index(best)) for line in lines):
                 yield "moving turn"
         return
@@ -269,7 +279,7 @@ def _faults_of(surface, claim):
             yield "threshold"
     if (most := claim.strongest) is not None:
         allowed = dict(claim.where).get(most.factor, surface.levels[most.factor])
-        slices = {x: _at(surface, claim, most.factor, x) for x in allowed}
+        slices = {x: _at(surface, claim, most.factor, x) for x in (*allowed, most.level)}
         sizes = {x: np.ptp(own.mean(axis=0)) for x, own in slices.items() if len(own)}
         if (
             sizes[most.level] < (1 - 2 * SLACK) * max(sizes.values())
@@ -279,7 +289,10 @@ def _faults_of(surface, claim):
 
 
 def _at(surface, claim, factor, level):
-    return _whole_lines(surface, claim.factor, (dict(claim.where) | {factor: [level]}).items())
+    levels = [level]
+    if isinstance(level, Range):
+        levels = [each for each in surface.levels[factor] if level.low <= each <= level.high]
+    return _whole_lines(surface, claim.factor, (dict(claim.where) | {factor: levels}).items())
 
 
 def _whole_lines(surface, factor, where):
@@ -334,16 +347,20 @@ def _has_stretch(line, stretch, levels):
     whole = line[-1] - line[0]
     if stretch.part == "jump":
         return np.ptp(part) >= 0.5 * np.ptp(line) > 0
+    if stretch.part == "half near":  # the half is reached within one value, give or take the slack
+        end = levels.index(stretch.end)
+        done = (line[max(end - 1, 0) : end + 2] - line[0]) / (whole or np.nan)
+        return done.min() - SLACK <= 0.5 <= done.max() + SLACK
     if stretch.part.startswith("flat"):
         return np.ptp(part) <= SLACK * abs(whole)
     return abs(whole) > 1e-9 and (part[-1] - part[0]) / whole >= 0.5 - SLACK / 2
 
 
-def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False):
+def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False, is_fine=False):
     """Return how many answers have a false claim, and counts of what was claimed."""
     counts = Counter()
     for seed in range(first_seed, first_seed + n_surfaces):
-        surface = draw(seed, has_parts=has_parts)
+        surface = draw(seed, has_parts=has_parts, is_fine=is_fine)
         false, claims, text = faults(surface)
         counts["false answers"] += bool(set(false) - {"missed"})
         counts.update(f"false: {kind}" for kind in set(false))
@@ -372,6 +389,7 @@ def rates(n_surfaces, first_seed=0, *, show=False, has_parts=False):
 
 if __name__ == "__main__":
     n, *first = (int(word) for word in sys.argv[1:] if word.isdigit())
-    found = rates(n, *first, show="--show" in sys.argv, has_parts="--parts" in sys.argv)
+    kind = {"has_parts": "--parts" in sys.argv, "is_fine": "--fine" in sys.argv}
+    found = rates(n, *first, show="--show" in sys.argv, **kind)
     print(*(f"{name}: {count}" for name, count in sorted(found.items())), sep="\n")
     print(f"{found['false answers'] / n:.1%} of {n} answers have a false claim")

@@ -18,7 +18,7 @@ Terms
   a finding. The factors that a factor interacts with are its *partners*.
 - A `Response` holds the effects on one outcome, and a `Sweep` all responses (`effect`).
 - A *curve* is the means over one factor. A *slice* is the curve at fixed levels of some other
-  factors.
+  factors. Where such a factor is *fine*, with nine numbers or more, a slice is a *range* of them.
 
 The order of events
 -------------------

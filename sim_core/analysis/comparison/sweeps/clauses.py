@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.curve_claims import (
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import FactorEffect, Response
 from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.comparison.sweeps.ranges import value_in_words
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MONOTONE_SHAPES,
     TURNS,
@@ -31,6 +32,7 @@ STRETCHES = {
     Part.MOSTLY_BETWEEN: "mostly between {start} and {end}",
     Part.HALF_BY: "half of it by {end}",
     Part.HALF_AFTER: "half of it after {start}",
+    Part.HALF_NEAR: "half of it by about {end}",
     Part.FLAT_FROM: "flat from {start} on",
     Part.JUMP: "with a jump between {start} and {end}",
 }
@@ -49,12 +51,8 @@ def clause_of_claims(layout: Layout, claims: Sequence[FactorClaim], *, is_small:
     return f"{first}, but {', and '.join(others)}" if others else first
 
 
-def _factor(layout: Layout, name: str) -> Factor:
-    return layout.factors[layout.axis(name)]
-
-
 def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bool) -> str:
-    factor = _factor(layout, claim.factor)
+    factor = layout.factor(claim.factor)
     words, aside = _shape_and_means(factor, claim, is_small=is_small and not claim.where)
     if claim.is_average and not claim.is_overall:  # "overall" says that too
         words += " on average"
@@ -75,15 +73,17 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
     ]
     if claim.thresholds:
         first, last = claim.thresholds
-        partner = _factor(layout, first.factor)
+        partner = layout.factor(first.factor)
         parts.append(
-            f"and sooner where {partner.name} is {partner.text(first.level)} ({_stretch(factor, first.stretch)}) "
-            f"than where it is {partner.text(last.level)} ({_stretch(factor, last.stretch)})"
+            f"and sooner where {partner.name} is {value_in_words(partner, first.level)} ({_stretch(factor, first.stretch)}) "
+            f"than where it is {value_in_words(partner, last.level)} ({_stretch(factor, last.stretch)})"
         )
     most = claim.strongest
     if most is not None:
-        partner, span = _factor(layout, most.factor), " to ".join(distinct([most.start, most.end]))
-        parts.append(f"and most where {partner.name} is {partner.text(most.level)} ({span})")
+        partner, span = layout.factor(most.factor), " to ".join(distinct([most.start, most.end]))
+        parts.append(
+            f"and most where {partner.name} is {value_in_words(partner, most.level)} ({span})"
+        )
     return ", ".join(parts)
 
 
@@ -116,7 +116,7 @@ def _without_direction(factor: Factor, *, has_waves: bool) -> str:
 
 def condition_in_words(layout: Layout, condition: Condition) -> str:
     """Return a condition such as `dose is 2 to 4`."""
-    factor = _factor(layout, condition.factor)
+    factor = layout.factor(condition.factor)
     *others, last = map(factor.text, condition.levels)
     if not others:
         return f"{factor.name} is {last}"
@@ -135,15 +135,17 @@ def _stretch(factor: Factor, stretch: Stretch) -> str:
 
 
 def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
-    factor, partner = _factor(layout, claim.factor), _factor(layout, claim.partner)
+    factor, partner = layout.factor(claim.factor), layout.factor(claim.partner)
     (low, first), (high, last) = claim.first, claim.last
     side = "higher" if last > first else "lower"
     conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
     where = f"where {conditions} " if conditions else ""
+    if [each.factor for each in claim.where] == [partner.name]:  # the brackets give the two ends
+        where = ""
     return (
         f"{claim.shape} at a {side} {factor.name} as {partner.name} rises {where}"
-        f"(at {factor.text(first)} where {partner.name} is {partner.text(low)}, "
-        f"and at {factor.text(last)} where it is {partner.text(high)})"
+        f"(at {factor.text(first)} where {partner.name} is {value_in_words(partner, low)}, "
+        f"and at {factor.text(last)} where it is {value_in_words(partner, high)})"
     )
 
 
@@ -157,7 +159,7 @@ def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
 
 def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> str:
     """Return the predicate for one factor of scattered points, where only its mean curve is known."""
-    factor, shape = _factor(layout, effect.factors[0]), effect.shape
+    factor, shape = layout.factor(effect.factors[0]), effect.shape
     interacts = any(len(e.factors) == 2 and factor.name in e.factors for e in response.shown)
     if shape in MONOTONE_SHAPES:
         words = f"{shape} with {factor.name}"

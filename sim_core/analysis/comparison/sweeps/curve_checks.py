@@ -6,7 +6,7 @@ the tests, and were chosen with the oracle of claims (`tests/support/statistics/
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -24,7 +24,9 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import Curve
 from quorumlab.sim_core.analysis.comparison.sweeps.thresholds import (
+    FINE,
     Part,
+    crossing,
     half_way,
     holds,
 )
@@ -36,8 +38,12 @@ SETBACK, LARGE_SETBACK = 0.1, 0.3
 """Shares of the range. With a setback of the first size, a curve rises "overall". With one of the
 second size, it does not rise.
 """
+NOTABLE = 0.05
+"""From this share of the largest slice's change on, a slice that is known to change is not called flat."""
 SURE_TURN = 4.5
 """The standard errors from which a small side of a turn is trusted."""
+STEP_BACK = 0.005
+"""The error rate at which a moving turn is known to step back. The best of many values is luckier than one."""
 WEAKER = 0.8
 """A change is called largest in one slice only if it has at most this share of that size in another."""
 
@@ -95,15 +101,38 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
     return shape if curve.surface.is_by_ratios and turns_back(curve, overall) else overall
 
 
-def is_turn(curve: Curve, shape: Shape, level: Any) -> bool:
-    """Return whether a value is the best of a curve, or too close to the best to tell them apart."""
+def is_turn(
+    curve: Curve, shape: Shape, level: Any, *, alpha: float = 0.05, most: float = SAME_HEIGHT
+) -> bool:
+    """Return whether a value is the best of a curve, or too close to the best to tell them apart.
+
+    Too close means within the margin at `alpha`, and within the share `most` of the curve's range.
+    """
     if level not in curve.levels:
         return False
     at, judged = np.eye(len(curve.levels)), curve.judged
     best, own = (at[curve.levels.index(each)] for each in (best_level(curve, shape), level))
     gap = judged.combined((best - own)[:, None])
-    room = min(gap.margins(0.05)[0], SAME_HEIGHT * np.ptp(judged.values))
+    room = min(gap.margins(alpha)[0], most * np.ptp(judged.values))
     return bool(abs(gap.values[0]) <= room + ROUNDING)
+
+
+def moves_steadily(curves: Sequence[Curve], shape: Shape) -> bool:
+    """Return whether the turns of some slices move one way, apart from steps back that may be noise.
+
+    The first and the last turn must be far apart: neither suits the other slice.
+    """
+    first, *_, last = (best_level(curve, shape) for curve in curves)
+    if is_turn(curves[0], shape, last) or is_turn(curves[-1], shape, first):
+        return False
+    furthest = first
+    for curve in curves:
+        best = best_level(curve, shape)
+        if best == furthest or (best > furthest) == (last > first):
+            furthest = best
+        elif not is_turn(curve, shape, furthest, alpha=STEP_BACK, most=1.0):
+            return False
+    return True
 
 
 def is_highest(curve: Curve, level: Any) -> bool:
@@ -173,9 +202,23 @@ def thresholds_of(partner: str, curves: dict[Any, Curve], shape: Shape) -> tuple
     """Return the slice that changes first and the one that changes last, if they clearly differ.
 
     The first must have done half of its change by the level after which the last does half of its
-    own.
+    own. On a fine axis, the result is where each of them crosses half of its change. That is the
+    boundary of a phase diagram, so it is given at the partner's two ends if those clearly differ.
     """
     changing = {level: c for level, c in curves.items() if confirms(c, Kind(shape))}
+    if len(changing) < 2:
+        return ()
+    first, *_, last = changing
+    if len(changing[first].levels) < FINE:
+        return _earliest_and_latest(partner, changing)
+    ends = {level: changing[level] for level in (first, last)}
+    has_order = changing[first].surface.layout.factor(partner).is_number
+    found = _earliest_and_latest(partner, ends) if has_order else ()
+    found = found or _earliest_and_latest(partner, changing)
+    return tuple(each._replace(stretch=crossing(changing[each.level])) for each in found)
+
+
+def _earliest_and_latest(partner: str, changing: dict[Any, Curve]) -> tuple[Threshold, ...]:
     early, late = (
         [Threshold(partner, x, found) for x, c in changing.items() if (found := half_way(c, part))]
         for part in (Part.HALF_BY, Part.HALF_AFTER)
@@ -199,10 +242,9 @@ def strongest_of(
     """Return the slice in which the change between two places is largest, if another's is clearly smaller."""
     levels, own = list(curves), list(curves.values())
     at = np.eye(len(own[0].levels))
-    moves = [curve.means.combined((at[ends[1]] - at[ends[0]])[:, None]) for curve in own]
-    values = np.concatenate([move.values for move in moves])
-    changes = replace(moves[0], values=values, noise=np.hstack([move.noise for move in moves]))
-    sizes = values * np.sign(values.sum())
+    weights = [curve.weights_of(at[ends[1]] - at[ends[0]]) for curve in own]
+    changes = own[0].surface.means.combined(np.array(weights).T)
+    sizes = changes.values * np.sign(changes.values.sum())
     most, least, pick = int(sizes.argmax()), int(sizes.argmin()), np.eye(len(sizes))
     gap = changes.combined((pick[most] - pick[least])[:, None])
     if sizes[least] >= WEAKER * sizes[most] or gap.p_of_each()[0] >= alpha / len(sizes):

@@ -27,7 +27,7 @@ class Condition(NamedTuple):
 
 
 class Strongest(NamedTuple):
-    """The value of a partner at which a change is largest, with the means at its two ends."""
+    """The value or `Range` of a partner at which a change is largest, with the means at its two ends."""
 
     factor: str
     level: Any
@@ -36,7 +36,7 @@ class Strongest(NamedTuple):
 
 
 class Threshold(NamedTuple):
-    """Where the change happens at one value of a partner."""
+    """Where the change happens at one value or `Range` of a partner."""
 
     factor: str
     level: Any
@@ -91,7 +91,7 @@ class MovingTurn:
     """`PEAKS` or `DIPS`."""
     partner: str
     first: tuple[Any, Any]
-    """The partner's lowest value, and the best value there."""
+    """The partner's lowest value or `Range`, and the best value there."""
     last: tuple[Any, Any]
     where: tuple[Condition, ...] = ()
 

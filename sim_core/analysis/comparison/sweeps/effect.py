@@ -113,6 +113,10 @@ class Block:
     surface: Surface = field(repr=False)
     effects: tuple[FactorEffect, ...]
     """The effects of those factors, and then of their pairs with all factors that vary here."""
+    claims: dict[int, list[Any]] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The claims that `slices.py` has made so far, by factor. Several outputs ask for the same."""
 
 
 @dataclass(frozen=True)

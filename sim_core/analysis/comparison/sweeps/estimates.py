@@ -54,6 +54,25 @@ class Estimates:
         dense = noise if isinstance(noise, np.ndarray) else noise.toarray()
         return replace(self, values=self.values @ weights, noise=dense)
 
+    def selected(self, is_kept: Any) -> Estimates:
+        """Return some of the values. Sources of their own that the others have are dropped."""
+        noise = self.noise[:, np.flatnonzero(is_kept)]
+        if isinstance(self.freedom, float):
+            return Estimates(self.values[is_kept], noise, self.freedom)
+        sources = np.unique([0, *noise.nonzero()[0].tolist()])
+        return Estimates(self.values[is_kept], noise[sources], self.freedom[sources])
+
+    def compact(self) -> Estimates:
+        """Return dense estimates with one source for each value, if no two values share a source.
+
+        The mean curve of 10,000 points has that many sources, which would slow every test of it. With
+        Satterthwaite's degrees of freedom for the joined sources, all tests give the same results.
+        """
+        is_small = len(self.noise) <= len(self.values)
+        if isinstance(self.freedom, float) or is_small or (self.noise != 0).sum(axis=1).max() > 1:
+            return self
+        return Estimates(self.values, np.diag(np.sqrt(self.variances)), self.own_freedom())
+
     @property
     def variances(self) -> Values:
         """The squared standard error of each value."""
@@ -68,7 +87,7 @@ class Estimates:
         """Return the degrees of freedom of each value's standard error."""
         if isinstance(self.freedom, float):
             return np.full(len(self.values), self.freedom)
-        spread = (1 / self.freedom) @ self.noise**4
+        spread = (1 / self.freedom) @ (self.noise**2) ** 2
         return np.asarray(self.variances**2 / np.maximum(spread, 1e-300)).clip(self.freedom.min())
 
     def joint_freedom(self) -> tuple[float, float]:

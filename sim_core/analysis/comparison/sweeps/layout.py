@@ -100,6 +100,10 @@ class Layout:
         """Return the place of a factor."""
         return [factor.name for factor in self.factors].index(name)
 
+    def factor(self, name: str) -> Factor:
+        """Return a factor by its name."""
+        return self.factors[self.axis(name)]
+
     def down_and_across(self, first: int, second: int) -> list[int]:
         """Order two factors for a table. Results play no part, so that an edit does not turn it."""
         return sorted((first, second), key=lambda k: (-len(self.factors[k].levels), k))

@@ -32,6 +32,9 @@ from quorumlab.sim_core.analysis.events import Values
 
 MAX_COMPARED = 32
 """More levels are averaged with their neighbours before they are compared in pairs."""
+N_STRETCHES = 10
+SMOOTH = 0.7
+"""The share of a long curve's variance that the means of its stretches must have to stand for it."""
 LEAST_TURN = 0.05
 """A move counts from this share of the range on."""
 LEAST_RATIO = 1.2
@@ -67,8 +70,8 @@ TURNS = (Shape.PEAKS, Shape.DIPS)
 def _coarse(profile: Estimates) -> Estimates:
     n = len(profile.values)
     if n <= MAX_COMPARED and isinstance(profile.noise, np.ndarray):
-        return profile
-    return profile.combined(averaging(np.arange(n) * min(n, MAX_COMPARED) // n))
+        return profile.compact()
+    return profile.combined(averaging(np.arange(n) * min(n, MAX_COMPARED) // n)).compact()
 
 
 def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
@@ -81,7 +84,23 @@ def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
 
 
 def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) -> Shape:
-    """Return the shape of means that are known to differ. A turn needs evidence for both its sides."""
+    """Return the shape of means that are known to differ. A turn needs evidence for both its sides.
+
+    A long curve nearly always has some ripples that pass the test. If it has no simple shape, and the
+    means of its stretches are close to it, then it has the shape of those.
+    """
+    shape = _shape_of(profile, alpha, are_logarithms=are_logarithms)
+    n = len(profile.values)
+    if shape != Shape.DIFFERS or n < 2 * N_STRETCHES:
+        return shape
+    stretches = np.arange(n) * N_STRETCHES // n
+    smooth = profile.combined(averaging(stretches))
+    if smooth.values[stretches].var() < SMOOTH * profile.values.var():
+        return shape
+    return _shape_of(smooth, alpha, are_logarithms=are_logarithms)
+
+
+def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shape:
     (moves, earlier, later), means = pairwise(profile), _coarse(profile).values
     least: float | Values = LEAST_TURN * np.ptp(means)
     if are_logarithms:

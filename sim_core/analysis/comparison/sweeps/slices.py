@@ -3,7 +3,8 @@
 The tests in `grid.py` say *whether* a factor matters. Its mean curve over all other factors does
 not say *how*. If the best stock follows the demand, that curve peaks at a middling stock, which is
 best for almost no demand. So we look at the curve in each *slice*: at each value of the *partners*,
-the factors that this one interacts with. Slices with the same shape are joined into one claim.
+the factors that this one interacts with. A partner with many values is cut into ranges (`slicing.py`).
+Slices with the same shape are joined into one claim.
 
     slices of dose                                   claims
     treated=false: flat; true: rises                 rises only where treated is true
@@ -12,7 +13,7 @@ the factors that this one interacts with. Slices with the same shape are joined 
 
 Each claim is then checked in all slices of its region, also those of factors that merely may
 interact. If a slice cannot confirm it, the claim says "on average". If the noise could hide a fall
-within a rise, it says "overall". An optimum is never claimed on average.
+within a rise, it says "overall". An optimum is claimed on average only over the values of a range.
 
 `_Describer.claims` takes these steps for one factor in one block, and `joining.py` joins the blocks:
 
@@ -32,6 +33,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.sweeps.curve_checks import (
+    NOTABLE,
     Kind,
     best_level,
     confirms,
@@ -40,6 +42,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.curve_checks import (
     is_steady,
     is_turn,
     is_within,
+    moves_steadily,
     p_of_any_change,
     strongest_of,
     thresholds_of,
@@ -64,6 +67,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.effect import (
 )
 from quorumlab.sim_core.analysis.comparison.sweeps.joining import joined
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import is_complete
+from quorumlab.sim_core.analysis.comparison.sweeps.ranges import is_fine
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     MONOTONE_SHAPES,
     TURNS,
@@ -72,7 +76,8 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import (
     landmarks_of,
     pairwise,
 )
-from quorumlab.sim_core.analysis.comparison.sweeps.surface import Cells, Curve, Surface
+from quorumlab.sim_core.analysis.comparison.sweeps.slicing import Place, Slicing
+from quorumlab.sim_core.analysis.comparison.sweeps.surface import Curve, Surface
 from quorumlab.sim_core.analysis.comparison.sweeps.thresholds import (
     FLAT_PARTS,
     holds,
@@ -87,13 +92,10 @@ MAY_INTERACT_WITH_GAPS = 0.3
 """The same for lines with different values. The test of an interaction sees only their overlap."""
 FLAT = 0.15
 """A slice is flat if it is known to have at most this share of the largest slice's change."""
-NOTABLE = 0.05
-"""From this share on, a slice that is known to change is not called flat."""
 DOUBT = 0.4
 """A rise is "overall" unless an interval with this error rate rules out a setback."""
-MAX_SLICES, MAX_CLAIMS = 150, 3
-Place = tuple[int, ...]
-"""The level codes of the partners in a slice."""
+MAX_CLAIMS = 3
+FEWEST_ON_A_RIDGE = 3
 
 
 def description_of(sweep: Sweep, response: Response) -> Description:
@@ -115,7 +117,9 @@ def description_of(sweep: Sweep, response: Response) -> Description:
     every = [claim for own in claims.values() for claim in own]
     turns = [claim.shape for claim in every if isinstance(claim, MovingTurn)]
     # The mean curve of such a factor has a turn, but not all its slices have it there.
-    vague = [c.factor for c in every if isinstance(c, CurveClaim) and c.is_average]
+    vague = [
+        c.factor for c in every if isinstance(c, CurveClaim) and c.is_average and c.turn is None
+    ]
     mean_shapes = [response.effects[sweep.layout.axis(name)].shape for name in vague]
     turns += [shape for shape in mean_shapes if shape in TURNS]
     return Description(claims, _extreme_of(response.surface, turns[0]) if turns else None)
@@ -135,8 +139,11 @@ def claims_on(response: Response, axis: int) -> list[FactorClaim]:
 
 
 def _claims_of_blocks(response: Response, axis: int) -> list[tuple[Block, list[FactorClaim]]]:
-    blocks = (block for block in response.blocks if axis in block.axes)
-    return [(block, _Describer(block, axis, response.column.alpha).claims()) for block in blocks]
+    blocks = [block for block in response.blocks if axis in block.axes]
+    for block in blocks:
+        if axis not in block.claims:
+            block.claims[axis] = _Describer(block, axis, response.column.alpha).claims()
+    return [(block, block.claims[axis]) for block in blocks]
 
 
 def _extreme_of(surface: Surface, shape: Shape) -> Extreme | None:
@@ -179,7 +186,7 @@ class _Describer:
             if factor.name in linked and other not in (axis, *self._partners, *self._suspects)
         ]
         self._everywhere = np.ones(len(self._surface.codes), dtype=bool)
-        self._slices: dict[tuple[int, ...], dict[Place, Curve]] = {}
+        self._slicing = Slicing(self._surface, axis, alpha)
 
     def _other(self, pair: FactorEffect) -> int:
         (name,) = set(pair.factors) - {self._factor.name}
@@ -201,22 +208,9 @@ class _Describer:
             found = [self._claim(Kind(shape, turn_of(whole, shape)), whole, ())]
         return found
 
-    def _sliced(self, partners: Sequence[int]) -> dict[Place, Curve]:
-        """Return the curve at each combination of some factors. It is empty if they are too many."""
-        key = tuple(partners)
-        if key not in self._slices:
-            codes = self._surface.codes[:, key]
-            places = np.unique(codes, axis=0) if partners else codes[:1]
-            curves = {
-                tuple(place.tolist()): self._surface.curve(self._axis, (codes == place).all(axis=1))
-                for place in (places if len(places) <= MAX_SLICES else ())
-            }
-            self._slices[key] = {place: curve for place, curve in curves.items() if curve}
-        return self._slices[key]
-
     def _by_slices(self, partners: Sequence[int], *, has_own: bool) -> list[FactorClaim]:
         """Return a claim for each shape among the slices, or none if one curve says as much."""
-        slices = self._sliced(partners)
+        slices = self._slicing.curves(partners)
         kinds = self._kinds(slices)
         clear = {
             p: kind for p, kind in kinds.items() if kind.shape not in (Shape.NONE, Shape.UNCLEAR)
@@ -267,7 +261,7 @@ class _Describer:
         moves = pairwise(curve.judged)[0]
         is_flat = is_within(moves, FLAT * largest)
         if self._surface.is_by_ratios:  # a slice of large values can hide much in a small ratio
-            slices = self._sliced(self._partners[:1]).values()
+            slices = self._slicing.curves(self._partners[:1]).values()
             most = max((np.ptp(each.means.values) for each in slices), default=0.0)
             is_flat = is_flat and is_within(pairwise(curve.means)[0], FLAT * most)
         if p_of_any_change(curve) < self._alpha / n_slices:
@@ -280,23 +274,29 @@ class _Describer:
     def _box(
         self, partners: Sequence[int], kinds: dict[Place, Kind], seed: Place
     ) -> list[list[int]]:
-        """Return each partner's level codes in a block of slices that all have the kind of `seed`."""
+        """Return each partner's parts in a block of slices that all have the kind of `seed`.
+
+        The parts of a fine partner are neighbours, since a list of scattered ranges is mostly noise.
+        """
         box = [[code] for code in seed]
         for k in reversed(range(len(partners))):  # the weakest partner may drop out of the words
+            may_skip = not is_fine(self._surface, partners[k])
             for code in sorted({place[k] for place in kinds}, key=lambda c: abs(c - seed[k])):
                 layer = [*box[:k], [code], *box[k + 1 :]]
                 are_alike = all(kinds[p] == kinds[seed] for p in kinds if _is_in(p, layer))
-                if code not in box[k] and are_alike:
+                is_next = may_skip or code in (box[k][0] - 1, box[k][-1] + 1)
+                if code not in box[k] and are_alike and is_next:
                     box[k] = sorted([*box[k], code])
         return box
 
     def _in_box(self, kind: Kind, partners: Sequence[int], box: list[list[int]]) -> CurveClaim:
         cells, where = self._everywhere.copy(), []
         for partner, codes in zip(partners, box, strict=True):
-            factor, own = self._factors[partner], self._surface.codes[:, partner]
+            own = self._slicing.parts(partner)
             if not np.isin(own, codes).all():
                 cells &= np.isin(own, codes)
-                where.append(Condition(factor.name, tuple(factor.levels[code] for code in codes)))
+                levels = self._slicing.levels(partner, codes)
+                where.append(Condition(self._factors[partner].name, levels))
         curve = self._surface.curve(self._axis, cells)
         assert curve is not None
         return self._claim(kind, curve, tuple(where))
@@ -304,7 +304,7 @@ class _Describer:
     def _claim(self, kind: Kind, curve: Curve, where: tuple[Condition, ...]) -> CurveClaim:
         """Return the claim about the mean curve of a region, as far as its slices bear it out."""
         others = [*self._partners, *self._suspects]
-        parts = self._within(others, curve.cells)
+        parts = self._slicing.within(others, curve.cells)
         is_confirmed = bool(parts) and (not others or all(confirms(c, kind) for c in parts))
         is_confirmed = is_confirmed and not self._has_exception(kind, curve, len(others))
         # A curve that is pieced together from shorter lines shows a shape that none of them may have.
@@ -315,6 +315,9 @@ class _Describer:
             shape, turn = Shape.DIFFERS, None
         if shape in MONOTONE_SHAPES and turns_back(curve, shape):
             shape = Shape.DIFFERS
+        # A range may have values at which the claim is false, but too weakly so to be split off.
+        singles = self._slicing.single_values(others, curve.cells)
+        is_average = not is_confirmed or not all(confirms(each, kind) for each in singles)
         places = landmarks_of(shape, curve.judged.values)
         if turn is not None:
             places[1] = curve.levels.index(turn)
@@ -323,7 +326,7 @@ class _Describer:
             self._factor.name,
             shape,
             where,
-            is_average=not is_confirmed,
+            is_average=is_average,
             turn=turn,
             landmarks=tuple(map(Mean, levels, curve.quoted(places))),
             has_waves=shape == Shape.DIFFERS
@@ -333,7 +336,7 @@ class _Describer:
         if shape == Shape.DIFFERS and turn is not None:
             # Slices whose best values cannot be told apart are joined, so that noise is not told as
             # an interaction. The words must then allow for what the table shows.
-            named = self._within(self._partners, curve.cells)
+            named = self._slicing.within(self._partners, curve.cells)
             is_always_highest = all(is_highest(each, turn) for each in (curve, *named, *parts))
             claim = replace(claim, has_close_rival=not is_always_highest)
         if shape in MONOTONE_SHAPES:
@@ -364,11 +367,8 @@ class _Describer:
         others = [axis for axis in range(len(self._factors)) if axis != self._axis]
         if len(others) < 2 or len(others) == n_checked:
             return False
-        lines = self._within(others, curve.cells)
+        lines = self._slicing.within(others, curve.cells)
         return any(contradicts(line, kind, self._alpha / len(lines)) for line in lines)
-
-    def _within(self, others: Sequence[int], cells: Cells) -> list[Curve]:
-        return [curve for curve in self._sliced(others).values() if (curve.cells & cells).any()]
 
     def _with_differences(
         self, claim: CurveClaim, curve: Curve, ends: tuple[int, int]
@@ -377,9 +377,10 @@ class _Describer:
         if claim.shape in TURNS or (claim.shape == Shape.DIFFERS and self._factor.is_number):
             return claim
         for partner in self._partners:
-            factor, codes = self._factors[partner], self._surface.codes[:, partner]
+            factor = self._factors[partner]
+            codes = self._slicing.parts(partner)
             curves = {
-                factor.levels[code]: own
+                self._slicing.value(partner, code): own
                 for code in np.unique(codes[curve.cells])
                 if (own := self._surface.curve(self._axis, curve.cells & (codes == code)))
             }
@@ -398,8 +399,21 @@ class _Describer:
         self, partner: int, slices: dict[Place, Curve], kinds: dict[Place, Kind]
     ) -> MovingTurn | None:
         """Return a turn that moves one way with a numeric partner. At the edge, it is a rise or a fall."""
-        shapes, other = {kind.shape for kind in kinds.values()}, self._factors[partner]
+        other = self._factors[partner]
+        shapes = {kind.shape for kind in kinds.values()}
         turns = shapes & set(TURNS)
+        where: tuple[Condition, ...] = ()
+        if turns and is_fine(self._surface, partner):
+            # A ridge may fade out towards an end of the partner, and noise may blur it on its way.
+            shapes &= {*TURNS, *MONOTONE_SHAPES}
+            clear = [place for place, kind in kinds.items() if kind.shape in shapes]
+            kept = {place: c for place, c in slices.items() if clear[0] <= place <= clear[-1]}
+            if len(kept) < FEWEST_ON_A_RIDGE:
+                return None
+            if len(kept) < len(slices):
+                levels = self._slicing.levels(partner, [part for (part,) in kept])
+                where = (Condition(other.name, levels),)
+            slices = kept
         if len(turns) != 1 or not other.is_number or not shapes <= {*turns, *MONOTONE_SHAPES}:
             return None
         if len({tuple(curve.levels) for curve in slices.values()}) > 1:
@@ -408,18 +422,20 @@ class _Describer:
         best = [best_level(curve, shape) for curve in slices.values()]
         n_inner = len({kind.turn for kind in kinds.values()} - {None})
         is_steady = best in (sorted(best), sorted(best, reverse=True))
+        if is_fine(self._surface, self._axis):  # noise often moves a turn to a neighbouring value
+            is_steady = moves_steadily(list(slices.values()), shape)
         if not is_steady or (n_inner < 2 and len(set(best)) < 3):
             return None
         others, ends = [*self._partners, *self._suspects], [*slices.items()]
         found = []
         for (code,), curve in (ends[0], ends[-1]):
-            parts = self._within(others, curve.cells)
+            parts = self._slicing.within(others, curve.cells)
             if not parts or not all(
                 is_turn(part, shape, best_level(curve, shape)) for part in parts
             ):
                 return None
-            found.append((other.levels[code], best_level(curve, shape)))
-        return MovingTurn(self._factor.name, shape, other.name, *found)
+            found.append((self._slicing.value(partner, code), best_level(curve, shape)))
+        return MovingTurn(self._factor.name, shape, other.name, found[0], found[1], where)
 
 
 def _is_in(place: Place, box: Sequence[Sequence[int]]) -> bool:

@@ -87,10 +87,10 @@ class Surface:
         term = Term(self.codes[cells], [axis], ordered)
         if np.bincount(term.groups).max() < 2:  # no two cells differ in this factor alone
             return None
-        weights = np.zeros((len(cells), len(term.levels[0])))
-        weights[cells] = term.profile @ np.eye(len(term.levels[0]))
-        means = self.means.combined(weights)
-        judged = self.judged.combined(weights) if self.is_by_ratios else means
+        means = self.means.selected(cells).combined(term.profile).compact()
+        judged = means
+        if self.is_by_ratios:
+            judged = self.judged.selected(cells).combined(term.profile).compact()
         return Curve(self, axis, cells, term, means, judged)
 
 
@@ -125,6 +125,12 @@ class Curve:
         if not self.factor.is_number:
             return Shape.DIFFERS
         return shape_of(self.judged, alpha, are_logarithms=self.surface.is_by_ratios)
+
+    def weights_of(self, of_levels: Values) -> Values:
+        """Return a weighted sum of the curve's means as a weight for each cell of the surface."""
+        weights = np.zeros(len(self.cells))
+        weights[self.cells] = self.term.profile @ of_levels
+        return weights
 
     def is_on_a_line(self, places: Sequence[int]) -> bool:
         """Return whether some line has all these places."""

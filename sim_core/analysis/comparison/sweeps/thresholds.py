@@ -23,6 +23,8 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.sweeps.shapes import jump_of
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import Curve
 
+FINE = 9
+"""A numeric factor is *fine* from so many values on."""
 FLAT = 0.08
 """A stretch is flat if it has at most this share of the change."""
 GENTLE = 0.25
@@ -33,6 +35,8 @@ NOTHING_LEFT = 0.01
 """Above this share, a stretch that halves or doubles is not flat, however low it lies."""
 HALF = 0.47
 """The share that counts as half. It is a little less, so that a change of exactly one half is named."""
+NEARLY_HALF = 0.42
+"""The share that counts as about half."""
 JUMP, FEWEST_FOR_A_JUMP = 0.7, 6
 """Beside a turn: the least share of the range, and the fewest values of the factor."""
 DOUBT, STRICT = 0.15, 0.03
@@ -49,6 +53,8 @@ class Part(StrEnum):
     MOSTLY_BETWEEN = "mostly between"
     HALF_BY = "half by"
     HALF_AFTER = "half after"
+    HALF_NEAR = "half near"
+    """An estimate and not a bound, see `crossing`."""
     FLAT_FROM = "flat from"
     JUMP = "jump"
     """On a curve with a turn: one step has most of its range."""
@@ -106,6 +112,18 @@ def half_way(curve: Curve, part: Part) -> Stretch | None:
     else:
         candidates = [Stretch(part, level, levels[-1]) for level in levels[-2:0:-1]]
     return next((each for each in candidates if holds(each, curve, doubt=STRICT)), None)
+
+
+def crossing(curve: Curve) -> Stretch:
+    """Return the stretch from the start to the value at which about half of a rise or fall is done.
+
+    A noisy curve may cross the middle several times, so the values before the middle are counted.
+    """
+    values = curve.means.values
+    done = (values - values[0]) / (values[-1] - values[0])
+    after = int((done < 0.5).sum())
+    is_nearer_before = after > 1 and NEARLY_HALF < done[after - 1] < 0.5
+    return Stretch(Part.HALF_NEAR, curve.levels[0], curve.levels[after - is_nearer_before])
 
 
 def holds(stretch: Stretch, curve: Curve, *, doubt: float = DOUBT) -> bool:

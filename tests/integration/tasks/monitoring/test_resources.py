@@ -41,6 +41,25 @@ def test_own_use_of_the_processors_is_not_that_of_other_programs() -> None:
     assert found[OTHERS] <= found["cpu_utilization_percentage"] - of_all + 3
 
 
+def test_children_that_have_ended_count_once() -> None:
+    burn = "import time\nwhile time.process_time() < 0.4: pass\nprint(flush=True)\ninput()"
+    command = [sys.executable, "-S", "-c", burn]
+
+    def seconds_since(usage: ResourceUsage, began: float) -> float:
+        time.sleep(0.06)
+        return usage.read()["process_tree_cpu_percentage"] / 100 * (time.monotonic() - began)
+
+    usage, began = ResourceUsage(), time.monotonic()
+    subprocess.run(command, input=b"\n", capture_output=True, check=True)
+    assert seconds_since(usage, began) >= 0.35
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+        child.stdout.readline()
+        usage.read()
+        began = time.monotonic()
+        child.communicate(b"\n")
+    assert seconds_since(usage, began) < 0.3
+
+
 def test_sample_that_fails_does_not_stop_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(path: str) -> None:
         raise PermissionError(path)

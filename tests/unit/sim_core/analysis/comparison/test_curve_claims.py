@@ -103,7 +103,8 @@ def test_straight_line_has_no_threshold():
 def test_which_curve_falls_first():
     found = sentence(lambda cars, noise: 40.0 * (cars < 7 - 4 * noise), cars=range(9), noise=[0, 1])
     assert (
-        "sooner where noise is 1 (half of it by 3) than where it is 0 (half of it after 6)" in found
+        "sooner where noise is 1 (half of it by about 3) than where it is 0 (half of it by about 7)"
+        in found
     )
 
 

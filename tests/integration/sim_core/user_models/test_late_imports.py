@@ -1,0 +1,128 @@
+"""A library that runs import late is imported once, unless the import could depend on the run."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.commands.projects import ran, write
+
+pytestmark = pytest.mark.cold_models
+
+MODEL = """
+def run(x=0, seed=0):
+    {before}
+    import simkit
+    simkit.calls.append(x)
+    return {{"y": simkit.VALUE + x, "calls": len(simkit.calls)}}
+"""
+ORDERS = ("0,1,2", "2,1,0")
+
+
+@pytest.fixture(autouse=True)
+def _folders(tmp_path, monkeypatch):
+    site = tmp_path / "site-packages"
+    site.mkdir()
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+    monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(site), os.environ.get("PYTHONPATH", "")]))
+
+
+def install(source, name="simkit"):
+    Path(f"../site-packages/{name}.py").write_text(f"{source}\ncalls = []\n")
+
+
+def sweep(order):
+    settings = ("experiment.replicates=1", "check_seed=false", "fresh=true")
+    done = ran("-m", "--model", "m.py:run", f"parameters.x={order}", *settings)
+    pairs = zip(map(int, order.split(",")), done.runs, strict=True)
+    own = ("y", "calls", "imported")
+    return {x: {k: v for k, v in run["metrics"].items() if k in own} for x, run in pairs}
+
+
+def by_hand(x):
+    code = f"import json, m; print(json.dumps(m.run({x})))"
+    printed = subprocess.run([sys.executable, "-B", "-c", code], capture_output=True, check=True)
+    return json.loads(printed.stdout.splitlines()[-1])
+
+
+COUNTING = """
+import sys
+
+def run(x=0, seed=0):
+    before = set(sys.modules)
+    {statement}
+    return {{"imported": len(set(sys.modules) - before)}}
+"""
+
+
+@pytest.mark.parametrize(
+    "statement",
+    ["import numpy as np; np.random.default_rng(seed)", "import email.message", "import simkit"],
+)
+def test_only_the_first_run_imports_a_library(statement):
+    install("import fractions, os\nVALUE = os.sep")
+    write({"m.py": COUNTING.format(statement=statement)})
+    first, *later = (metrics["imported"] for metrics in sweep("0,1,2,3").values())
+    assert first > 0
+    assert later == [0, 0, 0]
+
+
+@pytest.mark.parametrize(
+    "library",
+    [
+        "import threading, time\nthreading.Thread(target=time.sleep, args=[9], daemon=True).start()",
+        "print('greeting: 1')",
+        "import random\nrandom.random()",
+        "import random\nOWN = random.Random()",
+        "import os\nos.environ['SIMKIT'] = '1'",
+        "open('m.py').close()",
+    ],
+    ids=["thread", "print", "draw", "generator", "variable", "project"],
+)
+def test_library_that_does_more_than_define_things_is_imported_by_each_run(library):
+    install(library)
+    write({"m.py": COUNTING.format(statement="import simkit")})
+    assert all(metrics["imported"] for metrics in sweep("0,1,2").values())
+
+
+@pytest.mark.parametrize(
+    ("library", "before"),
+    [
+        (
+            "import os\nVALUE = int(os.environ.get('SIMKIT_MODE', 0))",
+            "if x == 1: import os; os.environ['SIMKIT_MODE'] = '50'",
+        ),
+        ("from simconf import MODE as VALUE", "import simconf; simconf.MODE = 50 * (x == 1)"),
+        (
+            "import os\nVALUE = 50 * os.getcwd().endswith('data')",
+            "if x == 1: import os; os.chdir('data')",
+        ),
+        ("VALUE = 0", "if x == 1: import sys; sys.path.insert(0, 'data')"),
+    ],
+    ids=["variable", "setting of another library", "folder", "own module of that name"],
+)
+def test_result_does_not_depend_on_which_run_comes_first(library, before, request):
+    install(library)
+    install("MODE = 0", "simconf")
+    write({"m.py": MODEL.format(before=before), "data/notes.txt": ""})
+    if "own module" in request.node.name:
+        write({"data/simkit.py": "VALUE = 50\ncalls = []"})
+    expected = {x: by_hand(x) for x in range(3)}
+    assert expected[1] == {"y": 51, "calls": 1}
+    for order in ORDERS:
+        assert sweep(order) == expected
+
+
+def test_own_module_that_is_imported_late_starts_afresh():
+    write({"m.py": MODEL.format(before=""), "simkit.py": "VALUE = 7\ncalls = []"})
+    assert sweep(ORDERS[0]) == {x: {"y": 7 + x, "calls": 1} for x in range(3)}
+
+
+def test_generator_of_a_late_library_gets_the_same_seed_in_every_run():
+    source = "def run(x=0, seed=0):\n    import numpy\n    return {'y': numpy.random.random()}"
+    write({"m.py": source})
+    assert len({metrics["y"] for metrics in sweep(ORDERS[0]).values()}) == 1
