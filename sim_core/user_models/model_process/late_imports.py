@@ -42,7 +42,7 @@ from typing import Any
 from . import forking, opened
 from .calling.loading import ImportWatch, is_own_module, loaded_files
 from .calling.seeds import Seeds
-from .libraries import copy, is_library, is_well_known
+from .libraries import AT_START, copy, is_library, is_well_known
 from .messages import Request
 from .protocol import PACKAGE_FOLDER, PRINTED, is_own_file
 from .startup._quorumlab_use import PATH, TREE
@@ -196,7 +196,8 @@ class _Project:
 
     def __init__(self, *, is_import_shared: bool) -> None:
         """If the import is shared, the top level of the loaded modules is not executed again."""
-        loaded = {Path(file) for file in loaded_files().values() if is_own_file(file)}
+        of_model = (file for name, file in loaded_files().items() if name not in AT_START)
+        loaded = {Path(file) for file in of_model if is_own_file(file)}
         top = Path(copy().get("top") or Path.cwd())
         files = {*loaded, *top.rglob("*.py"), *top.rglob("*.ipynb")}
         files = {file for file in files if file.parent.name != "__pycache__"}  # quorumlab's scripts
