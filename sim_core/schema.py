@@ -121,7 +121,9 @@ def dump_for_key(settings: BaseModel, **options: Any) -> dict[str, Any]:
 
 
 def _drop_added_defaults(settings: BaseModel, values: dict[str, Any]) -> None:
-    for name, field in type(settings).model_fields.items():
+    fields = type(settings).model_fields
+    for name in [name for name in values if name in fields]:
+        field = fields[name]
         value = getattr(settings, name)
         if _ADDED in field.metadata and value == field.default:
             values.pop(name, None)

@@ -27,6 +27,7 @@ from quorumlab.flows.config.given import Parts
 from quorumlab.flows.config.hydra_config import unresolved
 from quorumlab.flows.config.labels import label_of, shortened_paths
 from quorumlab.flows.config.overrides import for_hydra
+from quorumlab.flows.config.similar_points import SimilarPoints
 from quorumlab.flows.config.sweeps import expand, key_of
 from quorumlab.flows.config.values import in_point, load_values
 from quorumlab.sim_core.config import ExperimentConfig
@@ -35,7 +36,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json
 from quorumlab.sim_core.methods.choice import planner_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
-from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.derived import is_within
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, result_relevant
 from quorumlab.sim_core.runs.point_maker import changed_settings
@@ -81,6 +82,7 @@ def scenarios_of(
     short = shortened_paths(swept.union(*(each.swept for each in variants)))
     base = config.model_dump(mode="json")
     later = PointNames.of(load_model(config.model)).change_section
+    similar = SimilarPoints(config_name, common)
     found: list[tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]] = []
     for sweep, of_sweep in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
         own = [word for word in sweep if word not in common]
@@ -93,7 +95,7 @@ def scenarios_of(
                 label = "base"
             overrides = [*sweep, *variant.overrides]
             with in_point(variant.name):
-                composed = experiment_config(load_values(config_name, overrides)[0])
+                composed = similar.config_of(overrides)
                 design = composed.design
                 if variant.has_design:
                     composed = composed.model_copy(update={"design": config.design})

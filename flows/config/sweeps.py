@@ -21,8 +21,8 @@ from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import listed, shortened
 
-MAX_COMBINATIONS = 10_000
-"""Maximum number of points in a sweep."""
+MAX_COMBINATIONS = 1_000_000
+"""Maximum number of points in a sweep. It is the default of `limits.max_runs`, which also bounds a design."""
 MAX_SEEDS_SHOWN = 100
 
 
@@ -73,8 +73,8 @@ def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:
     if math.prod(map(len, alternatives.values())) > MAX_COMBINATIONS:
         swept = [shortened(key) for key, words in alternatives.items() if len(words) > 1]
         raise ConfigurationError(
-            f"{listed(swept)}: the sweep has more than {MAX_COMBINATIONS:,} combinations. For that "
-            "many, list the values in design.factors with design=grid, or sample them with design=sobol"
+            f"{listed(swept)}: the sweep has more than {MAX_COMBINATIONS:,} combinations. "
+            "Use fewer values, or put them into design.factors and sample them with design=sobol"
         )
 
 

@@ -1,8 +1,10 @@
 """After a change of the model's source code, time a night's version beside that of its reference.
 
 The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
-the nights of a study measure the same ones. When the time is over, the run at hand is stopped, and
-the night names the points whose speed it does not know.
+the nights of a study measure the same ones. A point is skipped if its comparison cannot fit into the
+remaining time: a model that takes 3 s to import and 2 s to run needs 14 x 5 s, which is more than a
+minute. When the time is over all the same, the run at hand is stopped. The night names the points whose
+speed it does not know.
 
 As with results, a point keeps the reference of its speed, so that small slowdowns add up until they
 are seen. The reference moves when the point is faster, when it has been reported as slower, and
@@ -29,7 +31,8 @@ from quorumlab.flows.speed.profile import profile_of
 from quorumlab.flows.speed.profile_files import profile_files
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
-from quorumlab.flows.speed.versions import Rule, compare_speed
+from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.config import ExperimentConfig
@@ -52,8 +55,8 @@ from quorumlab.tasks.read_table import ENDINGS
 
 MAX_POINTS = 8
 """Of more points, this many are timed, evenly spread from the first to the last."""
-FEWEST_RUNS = 6
-"""A point needs time for this many runs: one to try each version, and the two pairs of an interval."""
+FEWEST_RUNS = 2 + 2 * MIN_PAIRS
+"""A point needs time for this many runs: one to try each version, and the pairs of a comparison."""
 
 
 class _NotTimed(Exception):
@@ -71,6 +74,8 @@ class _Findings:
     slower: list[str] = field(default_factory=list)
     others: list[str] = field(default_factory=list)
     files: dict[str, str] = field(default_factory=dict)
+    skipped: dict[str, float] = field(default_factory=dict)
+    """The least seconds that each skipped point would need."""
 
 
 def with_speed(
@@ -120,7 +125,7 @@ def with_speed(
         chosen = _chosen(plan)
         references = {plan.labels[point]: references[plan.labels[point]] for point in chosen}
         with suppress(OutOfTime):
-            watch.time_points(plan, chosen, {run.label: run.wall_seconds for run in records})
+            watch.time_points(plan, chosen, _shortest_runs(records))
     except (_NotTimed, UserError, RunFailed) as error:
         # An earlier version that cannot be timed must not stay the reference for good.
         references = {label: references[label] for label in found.verdicts}
@@ -145,6 +150,8 @@ def _with_findings(
     others = list(found.others)
     if not_timed := [label for label in references if label not in found.verdicts]:
         others.append(f"Not timed: {listed(not_timed)}")
+    if found.skipped:
+        others.append(f"That would take at least {in_units(sum(found.skipped.values()))}")
     if unknown:
         others.append(
             f"The timing may take {in_units(budget.seconds)}. To allow more, set "
@@ -164,6 +171,12 @@ def _changed_files(then: Version, now: Version) -> set[str]:
     if then.code == now.code:
         return set()
     return {name for name, _ in then.meanings.items() ^ now.meanings.items()}
+
+
+def _shortest_runs(records: Sequence[RunRecord]) -> dict[str, float]:
+    """Return the seconds of each point's quickest run. A worker's first run also loads the model."""
+    by_time = sorted(records, key=lambda run: -run.wall_seconds)
+    return {run.label: run.wall_seconds for run in by_time}
 
 
 def _chosen(plan: Plan) -> list[int]:
@@ -220,7 +233,11 @@ class _Watch:
                 return versions[name]
 
             for place, label in enumerate(plan.labels[point] for point in chosen):
-                if FEWEST_RUNS * run_seconds[label] > self.budget.left:
+                needed = FEWEST_RUNS * run_seconds[label]
+                if needed <= self.budget.left:  # each sample also imports the model
+                    needed += 2 * MIN_PAIRS * subjects(None)[place].loaded.start_seconds
+                if needed > self.budget.left:
+                    self.found.skipped[label] = needed
                     continue
                 before = self.references[label]
                 new = self._tried(subjects(None)[place])

@@ -403,7 +403,10 @@ class ExperimentConfig(ModelSettings):
         Raises:
             ConfigurationError: a setting is invalid.
         """
-        return validated(type(self), {**self.model_dump(), **settings})
+        # Pydantic takes a validated section as it is. That halves the time of a point.
+        kept = {name: part for name, part in vars(self).items() if isinstance(part, Frozen)}
+        others = self.model_dump(exclude={*kept, *settings})
+        return validated(type(self), kept | others | settings)
 
 
 @cache

@@ -28,7 +28,7 @@ def differing_settings(
     """
     section = names.change_section
     filled = configs if section is None else _fill_changes(configs, section)
-    flat = [flatten(config) for config in _expand_lists(filled)]
+    flat = [flatten(config) for config in _expand_lists(_without_constant(filled))]
     keys = sorted(
         {key for values in flat for key in values if not is_within(key, [INTERPOLATIONS])}
     )
@@ -45,6 +45,17 @@ def differing_settings(
         ):
             differing.append(key)
     return tuple({key: values[key] for key in differing if key in values} for values in flat)
+
+
+def _without_constant(configs: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Leave out the sections that are the same in all configurations, which most are."""
+    first, *others = configs or [{}]
+    constant = set()
+    for name, section in first.items():
+        written = repr(section)  # tells 1 from 1.0
+        if all(name in other and repr(other[name]) == written for other in others):
+            constant.add(name)
+    return [{name: config[name] for name in config if name not in constant} for config in configs]
 
 
 def _fill_changes(configs: Sequence[Mapping[str, Any]], section: str) -> list[Mapping[str, Any]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from functools import lru_cache
 from operator import not_
 from pathlib import Path
 from typing import Annotated, ClassVar, Literal
@@ -214,6 +215,7 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
         return self
 
 
+@lru_cache
 def name_of(program: str) -> str:
     """Return a model's name without its directory.
 

@@ -1,32 +1,48 @@
-"""Say once if a process for each run more than doubles the time of the runs."""
+"""Say once if `isolation=none` would save a quarter of the time of the runs.
+
+A run's isolation lasts from the request to the call of the model. A worker's first runs also wait for
+imports, which `isolation=none` would not save. So the median of the latest runs stands for all of them.
+"""
 
 from __future__ import annotations
 
+import statistics
 import threading
+from collections import deque
 from collections.abc import Callable
 
 from quorumlab.sim_core.runs.simulate import Resources
 
 NOTABLE_SECONDS = 20.0
 """The time, summed over all workers, below which the cost is not worth a note."""
+NOTABLE_SHARE = 0.25
+N_LATEST = 25
 
 
 class IsolationCost:
     """The time that runs have spent on their isolation, and on all else. Thread-safe."""
 
     def __init__(self, note: Callable[[str], None]) -> None:
-        self._note, self._lock = note, threading.Lock()
-        self._isolation = self._rest = 0.0
+        self._note = note
+        self._lock = threading.Lock()
+        self._latest: deque[float] = deque(maxlen=N_LATEST)
+        self._n_isolated = 0
+        self._rest = 0.0
         self._has_told = False
 
     def add(self, used: Resources) -> None:
         """Count a segment."""
         with self._lock:
-            self._isolation += used.isolation_seconds
             self._rest += used.wall_seconds - used.start_seconds - used.isolation_seconds
-            if self._isolation > max(NOTABLE_SECONDS, self._rest) and not self._has_told:
+            if self._has_told or not used.isolation_seconds:
+                return
+            self._latest.append(used.isolation_seconds)
+            self._n_isolated += 1
+            isolation = self._n_isolated * statistics.median_low(self._latest)
+            is_notable = isolation > max(NOTABLE_SECONDS, NOTABLE_SHARE * (isolation + self._rest))
+            if is_notable and self._n_isolated > 1:
                 self._has_told = True
                 self._note(
-                    f"starting each run afresh has taken {self._isolation:.0f} s so far, and the runs "
+                    f"starting each run afresh has taken {isolation:.0f} s so far, and the runs "
                     f"themselves {self._rest:.1f} s. If they change no global state, set isolation=none"
                 )

@@ -22,6 +22,7 @@ The order of events, which `tasks/publish.py` ends:
 5. If the command is killed, a file lets the next command end its live runs (`reminders`).
 
 `client` connects, and `database` and `connections` look after the workspace's own `mlflow.db`.
+`direct` writes the runs of large sweeps into that file.
 
 For example, a sweep of 3 points with 20 replicates gives 4 MLflow runs. With a fourth point, the
 first three keep their MLflow runs, one run is added, and the whole is replaced.

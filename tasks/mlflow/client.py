@@ -30,6 +30,8 @@ if TYPE_CHECKING:  # importing mlflow takes seconds
 
 RETRIES, PATIENT_RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES", "7"
 TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
+MANY_RUNS = 20
+"""Fewer take MLflow itself less than a second."""
 SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 CAUSES = {
@@ -92,9 +94,15 @@ def load_mlflow() -> None:
 
 @contextmanager
 def mlflow_client(
-    tracking: TrackingConfig, workspace: Path, failure: type[ServiceUnavailable] = MlflowAway
+    tracking: TrackingConfig,
+    workspace: Path,
+    failure: type[ServiceUnavailable] = MlflowAway,
+    *,
+    n_runs: int = 0,
 ) -> Iterator[MlflowClient]:
     """Yield an MLflow client. Only one process per workspace has one at a time.
+
+    `n_runs` is the number of MLflow runs that the experiment has. Many are written by `direct`.
 
     Raises:
         ConfigurationError: `tracking=mlflow_server` without an address.
@@ -105,6 +113,8 @@ def mlflow_client(
     from alembic.util.exc import CommandError
     from mlflow import MlflowClient
     from mlflow.exceptions import MlflowException
+
+    from quorumlab.tasks.mlflow.direct import direct_client
 
     levels = {logger: logger.level for logger in map(logging.getLogger, LOGGERS)}
     for logger in levels:
@@ -117,7 +127,11 @@ def mlflow_client(
             if address == tracking_address(TrackingConfig(), workspace):
                 provide_database(workspace)
                 with keeping_connections(address) as kept:
-                    yield MlflowClient(tracking_uri=kept)
+                    if n_runs < MANY_RUNS:
+                        yield MlflowClient(tracking_uri=kept)
+                    else:
+                        with direct_client(kept, workspace / DATABASE) as client:
+                            yield client
             else:
                 yield MlflowClient(tracking_uri=address)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:

@@ -36,10 +36,10 @@ class KeepConnections(CreateEnginePlugin):
     def engine_created(self, engine: Engine) -> None:
         """Remember the engine, which MLflow keeps until the process ends."""
         self.engines.add(engine)
-        event.listen(engine, "connect", _flush_at_checkpoints)
+        event.listen(engine, "connect", flush_at_checkpoints)
 
 
-def _flush_at_checkpoints(connection: sqlite3.Connection, _: object) -> None:
+def flush_at_checkpoints(connection: sqlite3.Connection, _: object) -> None:
     """Do not wait for the disk at each commit. In WAL mode, that cannot damage the file."""
     if connection.execute("PRAGMA journal_mode").fetchone()[0] == "wal":  # not on a network drive
         connection.execute("PRAGMA synchronous=NORMAL")

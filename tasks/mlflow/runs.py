@@ -167,7 +167,8 @@ def publish_experiment(
     experiment = find_experiment(ledger, job.name)
     points = [content for content in contents if content.kind == "point"]
     problems: list[str] = []
-    with mlflow_client(tracking, workspace) as client, ExitStack() as stack:
+    connected = mlflow_client(tracking, workspace, n_runs=len(contents))
+    with connected as client, ExitStack() as stack:
         owner = owner_of(ledger, experiment, tracking, workspace)
         group = provide_group(client, tracking, owner)
         follow_renames(client, ledger, experiment.name, owner, [group])

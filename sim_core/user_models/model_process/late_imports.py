@@ -198,9 +198,9 @@ class _Project:
         """If the import is shared, the top level of the loaded modules is not executed again."""
         of_model = (file for name, file in loaded_files().items() if name not in AT_START)
         loaded = {Path(file) for file in of_model if is_own_file(file)}
-        top = Path(copy().get("top") or Path.cwd())
-        files = {*loaded, *top.rglob("*.py"), *top.rglob("*.ipynb")}
-        files = {file for file in files if file.parent.name != "__pycache__"}  # quorumlab's scripts
+        # Above the project, the copy only has links to the unrelated files of those folders.
+        project = Path(copy()["top"] + copy()["root"] if copy() else Path.cwd())
+        files = {*loaded, *project.rglob("*.py"), *project.rglob("*.ipynb")}
         self.names = {name for file in files for name in (file.stem, file.parent.name)}
         """The names under which a run could import code of the project."""
         self.may_set_variables = False

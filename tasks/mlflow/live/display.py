@@ -99,8 +99,11 @@ class Display:
             due = {WHOLE: whole} | due
         if not due:
             return
+        n_runs = len(tally.points)
         try:
-            with mlflow_client(self._tracking, self._workspace, MlflowUnwatched) as client:
+            with mlflow_client(
+                self._tracking, self._workspace, MlflowUnwatched, n_runs=n_runs
+            ) as client:
                 place = self._place = self._place or self._look(client)
                 if WHOLE not in self._runs:  # the points are nested in it
                     due = {WHOLE: whole} | due

@@ -41,7 +41,7 @@ READERS = {
     "conf/detector/mine.yaml": ["detector=mine"],
 }
 HUGE = "range(0,1000000000)"
-TOO_MANY = "simulation.nodes: the sweep has more than 10,000 combinations"
+TOO_MANY = "simulation.nodes: the sweep has more than 1,000,000 combinations"
 FOREST = ["detector=half_space_trees", "detector.trees=1000", "detector.height=15"]
 OVERRIDES = {
     "range": ([f"simulation.nodes={HUGE}"], TOO_MANY),

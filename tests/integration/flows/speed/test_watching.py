@@ -99,6 +99,20 @@ def test_timing_ends_after_a_minute_unless_the_study_asks_for_more(night, sample
 
 
 @pytest.mark.nightly
+@pytest.mark.parametrize("slow_part", ["import", "run"])
+def test_timing_that_cannot_fit_is_not_begun(night, samples, monkeypatch, slow_part):
+    """14 runs or 12 imports of half a second take more than the budget. Four would fit."""
+    monkeypatch.setenv("QUORUMLAB_OVERRIDES", f"{QUICK} comparison.timing_seconds=5")
+    seconds = 0.5 if slow_part == "run" else 0.0
+    start = f"import time\ntime.sleep({0.5 - seconds})\n"
+    night(start + walk(seconds))
+    found = night(start + walk(seconds, change="+ 0"))
+    assert samples == []
+    assert found["speed_undecided"] == ["base"]
+    assert found["speed"][1].startswith("That would take at least ")
+
+
+@pytest.mark.nightly
 def test_run_is_stopped_when_the_time_is_over(night, monkeypatch):
     started = Path("started").absolute()
     first = night(walk())

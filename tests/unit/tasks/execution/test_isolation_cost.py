@@ -6,14 +6,30 @@ from quorumlab.sim_core.runs.simulate import Resources
 from quorumlab.tasks.execution.isolation_cost import IsolationCost
 
 
-@pytest.mark.parametrize(
-    ("model", "isolation", "n_runs", "n_notes"),
-    [(0.1, 2.0, 100, 1), (2.1, 2.0, 100, 0), (0.001, 0.004, 1_000, 0)],
-)
-def test_is_said_once_if_it_doubles_a_sweep_that_takes_a_while(model, isolation, n_runs, n_notes):
+def notes_of(model, isolations):
     notes = []
     cost = IsolationCost(notes.append)
-    for _ in range(n_runs):
+    for isolation in isolations:
         cost.add(Resources(model + isolation, 0, 0, isolation_seconds=isolation))
-    assert len(notes) == n_notes
-    assert all("22 s so far" in n and "1.1 s" in n and "isolation=none" in n for n in notes)
+    return notes
+
+
+def test_is_said_once_with_both_times():
+    (note,) = notes_of(0.1, [2.0] * 100)
+    assert "22 s so far" in note
+    assert "1.1 s" in note
+    assert "isolation=none" in note
+
+
+@pytest.mark.parametrize(
+    ("model", "isolations", "n_notes"),
+    [
+        (0.029, [0.01] * 3_000, 1),
+        (0.031, [0.01] * 3_000, 0),
+        (0.001, [0.004] * 1_000, 0),
+        (0.1, [30.0] + [0.004] * 100, 0),
+    ],
+    ids=["over a quarter", "under a quarter", "a short sweep", "one slow import"],
+)
+def test_is_said_if_it_is_a_quarter_of_a_sweep_that_takes_a_while(model, isolations, n_notes):
+    assert len(notes_of(model, isolations)) == n_notes

@@ -106,7 +106,7 @@ def test_search_takes_the_same_arguments(models):
         ([], {"parameters": {"center": [1, 2]}}, "mean.*centre"),
         ([], {"parameters": {"x": []}}, "x has no values"),
         ([], {"parameters": {"x": [1, 1]}}, "replicates=N"),
-        ([], {"parameters": {"x": range(10**12)}}, "more than 10,000"),
+        ([], {"parameters": {"x": range(10**12)}}, "more than 1,000,000"),
         ([], {"steps": [1, 2]}, "whole number"),
     ],
 )

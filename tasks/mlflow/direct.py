@@ -1,0 +1,184 @@
+"""Write many runs straight into the tables of the workspace's own `mlflow.db`.
+
+MLflow's client needs about 45 ms for a point: seven transactions, each of which builds an object for every
+row. For the 1,000 points of a phase diagram, that is half as long as their simulation. The same rows take
+2 ms as plain SQL.
+
+MLflow has no public way to write in bulk, so `DirectClient` replaces three methods. It repeats only what
+MLflow itself has just done, and leaves everything else to MLflow:
+
+- The first run of a group is created by MLflow, and later runs follow its row.
+- A name of a metric, a parameter or a tag is written directly once MLflow has accepted it.
+- Long strings, infinite values, changed parameters and runs that are not active go to MLflow.
+- If the five tables have other columns than `COLUMNS`, as after an upgrade, all goes to MLflow.
+
+For example, MLflow writes the first of 1,000 points, and this module the other 999. A test compares the
+rows of both ways. Import this module late, since it imports MLflow.
+"""
+
+from __future__ import annotations
+
+import math
+import sqlite3
+import time
+import uuid
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+from mlflow import MlflowClient
+from mlflow.entities import Metric, Param, Run, RunData, RunInfo, RunTag
+
+from quorumlab.tasks.mlflow.connections import flush_at_checkpoints
+
+COLUMNS = {
+    "runs": "run_uuid name source_type source_name entry_point_name user_id status start_time "
+    "end_time source_version lifecycle_stage artifact_uri experiment_id deleted_time",
+    "metrics": "key value timestamp run_uuid step is_nan",
+    "latest_metrics": "key value timestamp step is_nan run_uuid",
+    "params": "key value run_uuid",
+    "tags": "key value run_uuid",
+}
+MAX_LENGTH = 5_000
+"""MLflow shortens or refuses strings from a somewhat greater length on."""
+WAIT_SECONDS = 20.0
+RUN_NAME = "mlflow.runName"
+USER = "mlflow.user"
+NEW_RUN = """
+    INSERT INTO runs (run_uuid, name, user_id, start_time, artifact_uri, status, lifecycle_stage,
+                      source_type, source_name, entry_point_name, source_version, experiment_id)
+    SELECT ?, ?, ?, ?, ?, 'RUNNING', 'active',
+           source_type, source_name, entry_point_name, source_version, experiment_id
+    FROM runs WHERE run_uuid = ? AND lifecycle_stage = 'active'
+"""
+SET_TAG = """
+    INSERT INTO tags (key, value, run_uuid) VALUES (?, ?, ?)
+    ON CONFLICT (key, run_uuid) DO UPDATE SET value = excluded.value
+"""
+ADD_PARAM = "INSERT INTO params (key, value, run_uuid) VALUES (?, ?, ?) ON CONFLICT DO NOTHING"
+ADD_METRIC = """
+    INSERT INTO metrics (key, value, timestamp, step, is_nan, run_uuid) VALUES (?, ?, ?, ?, ?, ?)
+    ON CONFLICT DO NOTHING
+"""
+KEEP_LATEST = """
+    INSERT INTO latest_metrics (key, value, timestamp, step, is_nan, run_uuid) VALUES (?, ?, ?, ?, ?, ?)
+    ON CONFLICT (key, run_uuid) DO UPDATE
+    SET value = excluded.value, timestamp = excluded.timestamp, step = excluded.step, is_nan = excluded.is_nan
+    WHERE (excluded.step, excluded.timestamp, excluded.value) > (step, timestamp, value)
+"""
+END_RUN = (
+    "UPDATE runs SET status = ?, end_time = ? WHERE run_uuid = ? AND lifecycle_stage = 'active'"
+)
+
+
+@contextmanager
+def direct_client(address: str, path: Path) -> Iterator[MlflowClient]:
+    """Yield a client for the database at `path`, which MLflow knows by `address`."""
+    with closing(sqlite3.connect(path, timeout=WAIT_SECONDS)) as database:
+        flush_at_checkpoints(database, None)
+        is_known = all(
+            {row[1] for row in database.execute(f"PRAGMA table_info({table})")} == {*names.split()}
+            for table, names in COLUMNS.items()
+        )
+        yield DirectClient(address, database) if is_known else MlflowClient(tracking_uri=address)
+
+
+class DirectClient(MlflowClient):
+    """An MLflow client that creates, fills and ends runs with plain SQL."""
+
+    def __init__(self, address: str, database: sqlite3.Connection) -> None:
+        super().__init__(tracking_uri=address)
+        self._database = database
+        self._first_runs: dict[str, RunInfo] = {}
+        self._accepted: set[tuple[type, str]] = set()
+        """The kinds and names of what MLflow has written."""
+
+    def create_run(
+        self,
+        experiment_id: str,
+        start_time: int | None = None,
+        tags: dict[str, Any] | None = None,
+        run_name: str | None = None,
+    ) -> Run:
+        """Create a run, as `MlflowClient` does."""
+        named = {RUN_NAME: run_name} | (tags or {})
+        entries = [RunTag(key, value) for key, value in named.items()]
+        first = self._first_runs.get(experiment_id)
+        if first is not None and named[RUN_NAME] == run_name and self._are_plain(entries):
+            run_id = uuid.uuid4().hex
+            user = named.get(USER, "unknown")
+            start = start_time or round(1e3 * time.time())
+            files = first.artifact_uri.replace(first.run_id, run_id)
+            with self._database as database:
+                row = (run_id, run_name, user, start, files, first.run_id)
+                if database.execute(NEW_RUN, row).rowcount:
+                    database.executemany(SET_TAG, [(*each, run_id) for each in named.items()])
+                    state = ("RUNNING", start, None, "active", files, run_name)
+                    info = RunInfo(run_id, experiment_id, user, *state)
+                    return Run(info, RunData(metrics=[], params=[], tags=entries))
+        run = super().create_run(experiment_id, start_time, tags, run_name)
+        self._first_runs[experiment_id] = run.info
+        self._accept(entries)
+        return run
+
+    def log_batch(
+        self,
+        run_id: str,
+        metrics: Sequence[Metric] = (),
+        params: Sequence[Param] = (),
+        tags: Sequence[RunTag] = (),
+        synchronous: bool | None = None,  # noqa: FBT001 - as in `MlflowClient`
+    ) -> Any:
+        """Add values to a run, as `MlflowClient` does."""
+        entries = [*metrics, *params, *tags]
+        if not (self._are_plain(entries) and self._has_room(run_id, params, tags)):
+            super().log_batch(run_id, metrics, params, tags, synchronous)
+            self._accept(entries)
+            return
+        values = [(each.key, *_stored(each), run_id) for each in metrics]
+        with self._database as database:
+            database.executemany(ADD_PARAM, [(each.key, each.value, run_id) for each in params])
+            database.executemany(ADD_METRIC, values)
+            database.executemany(KEEP_LATEST, values)
+            database.executemany(SET_TAG, [(each.key, each.value, run_id) for each in tags])
+
+    def set_terminated(
+        self, run_id: str, status: str | None = None, end_time: int | None = None
+    ) -> None:
+        """End a run, as `MlflowClient` does."""
+        row = (status or "FINISHED", end_time or round(1e3 * time.time()), run_id)
+        with self._database as database:
+            has_ended = database.execute(END_RUN, row).rowcount
+        if not has_ended:  # MLflow says why
+            super().set_terminated(run_id, status, end_time)
+
+    def _accept(self, entries: Sequence[Metric | Param | RunTag]) -> None:
+        self._accepted.update((type(each), each.key) for each in entries)
+
+    def _are_plain(self, entries: Sequence[Metric | Param | RunTag]) -> bool:
+        return all(
+            (type(each), each.key) in self._accepted
+            and (
+                not math.isinf(each.value)
+                if isinstance(each, Metric)
+                else isinstance(each.value, str) and len(each.value) <= MAX_LENGTH
+            )
+            for each in entries
+        )
+
+    def _has_room(self, run_id: str, params: Sequence[Param], tags: Sequence[RunTag]) -> bool:
+        """Return whether a run is active, and keeps its name and the parameters that it has."""
+        query = "SELECT name FROM runs WHERE run_uuid = ? AND lifecycle_stage = 'active'"
+        found = self._database.execute(query, [run_id]).fetchall()
+        if not found or any(each.key == RUN_NAME and each.value != found[0][0] for each in tags):
+            return False
+        query = "SELECT key, value FROM params WHERE run_uuid = ?"
+        stored = dict(self._database.execute(query, [run_id]).fetchall())
+        return all(stored.get(each.key, each.value) == each.value for each in params)
+
+
+def _stored(metric: Metric) -> tuple[float, int, int, bool]:
+    """Return the value, the time, the step and the mark of a NaN, which MLflow stores as 0."""
+    is_nan = math.isnan(metric.value)
+    return 0.0 if is_nan else float(metric.value), int(metric.timestamp), int(metric.step), is_nan
