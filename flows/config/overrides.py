@@ -216,6 +216,11 @@ def _needs_a_shell(command: str) -> bool:
 def _no_program(model: str, *, is_file: bool) -> str:
     if is_script(model) and " " not in model:
         return f"there is no file {Path(model).absolute()}"
+    if model.rpartition(":")[0].endswith(".ipynb"):
+        return (
+            "a class or function in a notebook cannot be named here. "
+            "Pass it in a cell of that notebook: quorumlab.run(model=NAME, parameters={...})"
+        )
     if is_file:
         starter = STARTERS.get(Path(model).suffix.lower(), "PROGRAM")
         return (

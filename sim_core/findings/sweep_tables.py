@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Mapping, Sequence
 
 import numpy as np
@@ -140,6 +141,10 @@ def _map(sweep: Sweep, first: Response) -> ReportTable:
     if first.column.is_derived and others:
         over = f", and{over}"
     title = f"{name}{over}, with a column for each {across.name}"
+    if repeated := [label for label, n in Counter(layout.labels).items() if n > 1]:
+        title += (
+            f". The mean of {some(repeated)} is repeated for each value of a setting that it lacks"
+        )
     return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)
 
 

@@ -200,7 +200,9 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
             advice = _by_name(name, value, owner) if owner is signature else ""
             warnings.append(Doubt(TEXT_FOR_FUNCTION, text, (repr(value),), advice))
         doubt = _doubt(name, owner, words)
-        if doubt:
+        # What `classes` names has its own arguments, which the model's signature does not show.
+        is_for_maker = key.startswith(tuple(f"parameters.{each}." for each in settings.classes))
+        if doubt and not is_for_maker:
             doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
     return Call(given, warnings, doubts)
 

@@ -131,7 +131,7 @@ class DirectClient(MlflowClient):
         synchronous: bool | None = None,  # noqa: FBT001 - as in `MlflowClient`
     ) -> Any:
         """Add values to a run, as `MlflowClient` does."""
-        entries = [*metrics, *params, *tags]
+        entries: list[Metric | Param | RunTag] = [*metrics, *params, *tags]
         if not (self._are_plain(entries) and self._has_room(run_id, params, tags)):
             super().log_batch(run_id, metrics, params, tags, synchronous)
             self._accept(entries)

@@ -167,7 +167,8 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
     ['a', 'b']
     """
-    kept = varying_factors(points)
+    varying = varying_factors(points)
+    kept = [factor for factor in varying if not _is_option(factor, varying, points)]
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
         others = [other for other in kept if other is not factor]
         if keeps_groups:
@@ -203,6 +204,21 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
         f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
         f"run compare with --baseline={shlex.quote(neighbour)}"
     )
+
+
+def _is_option(factor: Factor, factors: Sequence[Factor], points: Sequence[PointResult]) -> bool:
+    """Return whether a setting only comes with some choices of a word, and then has one value.
+
+    For example, two of three strategies have `cap=1000`. As a factor, `cap` would keep the third
+    strategy from being compared with them.
+    """
+    if len(factor.levels) != 2 or None not in factor.levels:
+        return False
+    has_it = [factor.name in map(plain_name, point.values) for point in points]
+    if all(has_it):  # None is a value here
+        return False
+    choices = (f for f in factors if all(isinstance(level, str) for level in f.levels))
+    return any(len({*zip(f.values, has_it, strict=True)}) == len(f.levels) for f in choices)
 
 
 def _may_stand_for(factor: Factor, other: Factor) -> bool:

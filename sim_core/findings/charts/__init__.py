@@ -9,7 +9,8 @@ A chart passes through three forms, so that each output pays only for what it ne
 
 The charts themselves are in `points` (means, differences and rankings), `gallery` (curves over the
 steps), `views` (a metric over factors), `outcomes` (a sweep's first figure), `tradeoffs`,
-`uncertainty` and `agents`. `factors` chooses the views that become files, and `theme` has the colours.
+`uncertainty` and `agents`. `factors` chooses the views that become files, `assembly` turns their
+templates into charts, and `theme` has the colours.
 
 For example, a sweep of `rate` whose only outcome is `wait` gets the chart `over_wait` first.
 `factors.named_chart` asks `Views` for it, and it ends as `plots/over_wait.png`.

@@ -16,6 +16,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
+from quorumlab.sim_core.findings.charts.assembly import layered
 from quorumlab.sim_core.findings.charts.view_parts import (
     LINEAR,
     LOG_SCALE,
@@ -24,7 +25,7 @@ from quorumlab.sim_core.findings.charts.view_parts import (
     factor_parts,
     texts_of,
 )
-from quorumlab.sim_core.findings.charts.views import MAX_DOTS, View, Views, layered
+from quorumlab.sim_core.findings.charts.views import MAX_DOTS, View, Views
 from quorumlab.sim_core.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
 

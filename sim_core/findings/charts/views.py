@@ -30,7 +30,6 @@ from typing import Any, NamedTuple
 import altair as alt
 import numpy as np
 import pandas as pd
-from altair.utils.schemapi import debug_mode
 
 from quorumlab.sim_core.analysis.comparison.formatting import number_format, plain
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import MAX_CURVES, Sweep
@@ -41,6 +40,7 @@ from quorumlab.sim_core.analysis.comparison.sweeps.surface import spans_powers_o
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.findings.charts import view_parts
+from quorumlab.sim_core.findings.charts.assembly import as_chart, filled, in_panels, layered
 from quorumlab.sim_core.findings.charts.points import values_of
 from quorumlab.sim_core.findings.charts.theme import (
     CONFIG,
@@ -165,6 +165,7 @@ class Views:
             changes["color"] = key | {"scale": {"domain": words, "range": list(PALETTE)}}
             changes["offset"] = {"field": ENTRY, "type": "nominal", "scale": {"domain": words}}
         table = pd.concat(tables, ignore_index=True)
+        table.loc[table["is_theory"], ["low", "high"]] = None  # a formula has no uncertainty
         table["runs"] = table["runs"].str[:0]  # the dots of several entries would hide their lines
         return table, changes
 
@@ -255,7 +256,7 @@ class Views:
                 f"; a separate curve for each {', '.join(self.factors[k]['name'] for k in apart)}"
             )
         kind = x["curves"] if view.kind == "curves" else view.kind
-        template = _filled(view_parts.TEMPLATES[kind], parts)
+        template = filled(view_parts.TEMPLATES[kind], parts)
         layers = template.pop("layer")
         whole: Spec = template | {
             "title": {"text": metric["title"], "subtitle": [f"{note}; {metric['size']}"]}
@@ -436,38 +437,3 @@ def _ticks(means: pd.Series[float], *, is_log: bool) -> Spec:
     low, high = math.floor(math.log10(means.min())), math.ceil(math.log10(means.max()))
     powers = range(low, high + 1, math.ceil((high - low) / 6))
     return {"values": [10.0**power for power in powers], "format": ",~g", "tickCount": 100}
-
-
-def _filled(template: Any, parts: Mapping[str, Any]) -> Any:
-    if isinstance(template, dict):
-        return {key: _filled(value, parts) for key, value in template.items()}
-    if isinstance(template, list):
-        return [_filled(value, parts) for value in template]
-    return parts[template[1:]] if str(template).startswith("$") else template
-
-
-def in_panels(whole: Spec, layers: Sequence[Spec], panels: Sequence[Spec]) -> Spec:
-    """Return a chart with some layers, in a panel for each value of up to two factors."""
-    width, height = view_parts.SIZES[len(panels)]
-    panel = {"layer": list(layers), "width": width, "height": height}
-    if len(panels) == 2:
-        facets = {"column": panels[0]["panel"], "row": panels[1]["panel"]}
-        return whole | {"facet": facets, "spec": panel}
-    return whole | ({"facet": panels[0]["panel"], "columns": 4, "spec": panel} if panels else panel)
-
-
-def as_chart(spec: Spec, table: pd.DataFrame) -> alt.TopLevelMixin:
-    """Return a result of `in_panels` as an Altair chart."""
-    if "facet" in spec:
-        return alt.FacetChart(table, **spec | {"spec": layered(spec["spec"])})
-    return layered(spec | {"data": table})
-
-
-def layered(spec: Spec) -> alt.LayerChart:
-    """Return a chart without the check of each layer against the schema, which takes longer than drawing."""
-    with debug_mode(False):
-        layers = [
-            alt.Chart(**x | {"encoding": alt.FacetedEncoding(**x["encoding"])})
-            for x in spec["layer"]
-        ]
-    return alt.LayerChart(**spec | {"layer": layers})

@@ -14,6 +14,7 @@ import pandas as pd
 from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config.figures import Figure
+from quorumlab.sim_core.findings.charts.assembly import as_chart, in_panels
 from quorumlab.sim_core.findings.charts.theme import DASHES, PALETTE
 from quorumlab.sim_core.findings.charts.view_parts import (
     LEGEND,
@@ -22,7 +23,7 @@ from quorumlab.sim_core.findings.charts.view_parts import (
     Spec,
     in_tooltip,
 )
-from quorumlab.sim_core.findings.charts.views import ENTRY, Views, as_chart, in_panels
+from quorumlab.sim_core.findings.charts.views import ENTRY, Views
 from quorumlab.sim_core.findings.figures.roles import Roles
 from quorumlab.sim_core.text.escaping import printable
 

@@ -7,8 +7,9 @@ from collections.abc import Collection
 import altair as alt
 import pandas as pd
 
+from quorumlab.sim_core.findings.charts.assembly import as_chart
 from quorumlab.sim_core.findings.charts.view_parts import LOG_SCALE, Spec, has_axis
-from quorumlab.sim_core.findings.charts.views import View, as_chart
+from quorumlab.sim_core.findings.charts.views import View
 from quorumlab.sim_core.findings.figures.frame import Frame, log_scale
 from quorumlab.sim_core.text.escaping import printable
 
@@ -39,7 +40,8 @@ def over_factors(frame: Frame, title: str, theories: Collection[str]) -> alt.Top
     factor = roles.layout.factors[roles.x]
     if "x" in figure.log and has_axis(factor):
         own, scale = views.factors[roles.x], log_scale(pd.Series(factor.levels, dtype=float))
-        changes |= {role: own[role] | {"scale": scale} for role in ("x", "bin")}
+        name = own["x"]["title"] + LOG_SCALE
+        changes |= {role: own[role] | {"scale": scale, "title": name} for role in ("x", "bin")}
     spec = views.specification(view, changes)
     if len(frame.names) > 1 or figure.relative_to:
         spec["title"]["text"] = printable(title)

@@ -89,7 +89,7 @@ class LateImports:
         self._notes[0] = 0
         self._judged.update(name for name, _ in noted)
         if self._project is None:
-            is_shared = request["known"].get("is_shared") and not request["has_edits"]
+            is_shared = (request["known"] or {}).get("is_shared") and not request["has_edits"]
             with opened.unnoticed():
                 self._project = _Project(is_import_shared=bool(is_shared))
         if self._project.may_set_variables:

@@ -272,7 +272,7 @@ class PythonModel:
         else:
             if reporters:
                 started = _readable_twice(started)
-                reporters.call(_subject_of(started))
+                reporters.call(*_subjects_of(started))
             report = Report()
             value, metrics = _results_of_call(started, adapter, request, report)
             is_object = hasattr(value, "__dict__") or started.model is not None
@@ -323,9 +323,11 @@ class PythonModel:
             "set collect.attributes=[NAME,...] or collect.file=results.csv"
         )
         if started.model is None:
-            advice = reporter_advice(_subject_of(started), "result")
+            advice = reporter_advice(_subjects_of(started)[0], "result")
         else:
             advice = reporter_advice(started.model, "model", adapter.parameters)
+            if isinstance(started, Finished) and started.value is not None:
+                advice = reporter_advice(started.value, "result", before="model, ") or advice
         return NeedsWrapper(text) if advice is None else Unusable(f"{text}.\n{advice}")
 
     def _state_with_reporters(self, adapter: Function, given: Values, request: Request) -> Values:
@@ -341,10 +343,10 @@ class PythonModel:
             own = take_steps(started, called, request["steps"], self._intervention(request))
         else:
             started = _readable_twice(started)
-            called.call(_subject_of(started))
+            called.call(*_subjects_of(started))
             report = Report()
             own = _results_of_call(started, adapter, request, report)[1], report.series
-        return state_at_end(_subject_of(started), own, reporters.file, str(self.folder))
+        return state_at_end(_subjects_of(started), own, reporters.file, str(self.folder))
 
     def _spell(self, adapter: Function, request: Request) -> Values:
         """Return what a plain script needs to import the model and to call it."""
@@ -416,11 +418,11 @@ class PythonModel:
         )
 
 
-def _subject_of(started: Stepper | Finished) -> Any:
-    """Return what reporters get: the model, or the return value of a function."""
-    if isinstance(started, Finished) and started.model is None:
-        return started.value
-    return started.model
+def _subjects_of(started: Stepper | Finished) -> list[Any]:
+    """Return what reporters can get: the model, the return value of a call, or both."""
+    if not isinstance(started, Finished):
+        return [started.model]
+    return [started.value] if started.model is None else [started.model, started.value]
 
 
 def _readable_twice(finished: Finished) -> Finished:

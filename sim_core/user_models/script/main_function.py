@@ -211,7 +211,7 @@ class MainFunction:
             places.append(self._in_text("printed[0]"))
         else:
             yield from calls
-        yield from self._call_reporters("model" if binding.method else "result")
+        yield from self._call_reporters("model, result" if binding.method else "result")
         yield from self._report(places)
 
     def _places_after_call(self) -> list[str]:
@@ -390,7 +390,8 @@ class MainFunction:
 
     def _call_reporters(self, subject: str) -> list[str]:
         """Return the line that puts the values of `collect.reporters` into `reported`, or none."""
-        line = f"reported = {{name: reporter({subject}) for name, reporter in reporters.items()}}"
+        call = f"read_by(reporter, {subject})" if "," in subject else f"reporter({subject})"
+        line = f"reported = {{name: {call} for name, reporter in reporters.items()}}"
         return [line] if self.settings.collect.reporters else []
 
     def _reported(self) -> list[str]:

@@ -177,6 +177,13 @@ def compose(seed):
     ]
     first = 0 if has_steps else 1
     schedule = [(part, None if part.repeats else rng.randint(first, steps)) for part in chosen]
+    if shape != "shell":
+        own = random.Random(f"imports {seed}")  # the other draws of a seed stay as they are
+        late = own.sample(parts.LATE_IMPORTS, own.choice((0, 0, 1, 1, 2)))
+        if holder and holder.path == "notebooks/model.ipynb":  # its modules lie beside it
+            late = [part for part in late if part.needs != "own module"]
+        schedule += [(part, own.randint(first, steps)) for part in late]
+        chosen += late
     if story == "edit":
         schedule.append((parts.MEANWHILE, rng.randint(first, steps)))
     if story == "failure":

@@ -314,6 +314,32 @@ LINKS = (
     ),
 )
 
+LATE_IMPORTS = (
+    Part(
+        "import_own_module",
+        "import visitors; visitors.SEEN.append(tag); return visitors.SEEN",
+        needs="own module",
+    ),
+    Part(
+        "import_and_configure_library",
+        """
+        import calendar
+        first = calendar.firstweekday()
+        calendar.setfirstweekday(1 + tag % 6)
+        return [first]
+        """,
+    ),
+    Part(
+        "set_variable_before_import",
+        """
+        if tag % 3:
+            os.environ["PYTHONTZPATH"] = f"/zones/{tag}"
+        import zoneinfo
+        return [each for each in zoneinfo.TZPATH if each.startswith("/zones")]
+        """,
+    ),
+)
+
 ON_LARGE_FILE = (
     _reading("read_large", "data/large.bin", "large file"),
     _writing("overwrite_large", "data/large.bin", "large file", changes_unsaved=True),

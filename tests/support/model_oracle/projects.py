@@ -83,6 +83,7 @@ CONTENTS = USUAL | {
     "database": {"tables/plain.db": Database("delete"), "tables/rows.db": Database("delete")},
     "WAL database": {"tables/wal.db": Database("wal"), "tables/wal rows.db": Database("wal")},
     "database with a journal": {"tables/busy.db": Database("wal", has_journal=True)},
+    "own module": {"visitors.py": File(text="SEEN = []\n")},
     "source file": _files("kernel.c"),
     "large file": {"data/large.bin": File(text="large file\n" * 2**20)},
     "many files": _files(*(f"data/very many/{n % 2}/{n}.csv" for n in range(2_100))),

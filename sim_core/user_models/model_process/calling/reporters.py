@@ -12,8 +12,8 @@ Each public function that the file itself defines is a *reporter*. A run gives w
         model.step()
         metrics = {"ill": ill(model), **own_metrics}
 
-A class that runs in one call is read once, after that call. The reporters of a function get its
-return value. What a reporter returns goes through `Report.flatten`, like the model's own results.
+A class that runs in one call is read once, after that call. A reporter such as `def order(model, result)`
+then also gets what the call has returned. The reporters of a function get its return value. What a reporter returns goes through `Report.flatten`, like the model's own results.
 
 Reporters take the place of the two sources that are only a last resort: unnamed
 attributes, and printed text. Otherwise `def served(model): return model.served` would clash with the guess.
@@ -22,7 +22,7 @@ Nothing is undone after a reporter, because no list of its possible effects is c
 `trials/reporters.py` compares a run with and without the reporters instead.
 
 The file is an ordinary module of the project, so a checkpoint saves its variables. The plain script
-of a run gets a copy of `reporters_in`.
+of a run gets a copy of `reporters_in` and `read_by`.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ from ..reading.report import Report, listed
 from .named_modules import module_in
 
 KEY = "collect.reporters"
-Functions = dict[str, Callable[[Any], Any]]
+Functions = dict[str, Callable[..., Any]]
 
 
 class BadReporter(Unusable):
@@ -57,6 +57,16 @@ def reporters_in(file: str, folder: str) -> Functions:
         and inspect.isfunction(inspect.unwrap(value) if callable(value) else value)
         and value.__module__ == module.__name__
     }
+
+
+def takes_result(reporter: Callable[..., Any]) -> bool:
+    """Return whether a reporter asks for the return value of the model's method, after the model."""
+    return list(inspect.signature(reporter).parameters)[1:2] == ["result"]
+
+
+def read_by(reporter: Callable[..., Any], model: Any, *returned: Any) -> Any:
+    """Call a reporter. `returned` is empty unless a method of the model has run it in one call."""
+    return reporter(model, *returned) if returned and takes_result(reporter) else reporter(model)
 
 
 class Reporters:
@@ -93,7 +103,7 @@ class Reporters:
         for name, function in reporters.functions.items():
             signature = inspect.signature(function)
             try:
-                signature.bind(None)
+                signature.bind(*[None] * (1 + takes_result(function)))
             except TypeError:
                 raise BadReporter(
                     f"{reporters.place_of(name)} takes {signature}, but a reporter gets one argument: "
@@ -111,20 +121,22 @@ class Reporters:
         line = inspect.unwrap(self.functions[name]).__code__.co_firstlineno
         return f"{name}() in {self.file}:{line}"
 
-    def call(self, subject: Any, step: int | None = None) -> None:
-        """Give the model, or a function's return value, to each reporter.
+    def call(self, subject: Any, *returned: Any, step: int | None = None) -> None:
+        """Give the model, or a function's return value, to each reporter. For `returned`, see `read_by`.
 
         Raises:
             BadReporter: one has raised an exception.
         """
         for name, function in self.functions.items():
             try:
-                self.values[name] = function(subject)
+                self.values[name] = read_by(function, subject, *returned)
             except Unusable:  # noqa: PERF203 - the guard of a trial has stopped it
                 raise
             except Exception as error:
                 when = "" if step is None else f" after step {step}"
                 given = f"It got an object of type {type(subject).__name__}"
+                if takes_result(function) and not returned:
+                    given += ". Only a class that runs in one call also has a `result`"
                 raise BadReporter(
                     f"{name}() failed{when}: {format_error(error)}\n{given}"
                 ) from error

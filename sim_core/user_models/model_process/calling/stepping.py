@@ -140,7 +140,7 @@ class Stepper:
         own = self.own_step()
         if not self.reporters:
             return own
-        self.reporters.call(self.model, self.length)
+        self.reporters.call(self.model, step=self.length)
         # After the first step, the report may still have the reporters' own categories.
         categories = list(self.report.categories) if self.length == 1 else []
         return self.reporters.added_to(own, self.report, categories)

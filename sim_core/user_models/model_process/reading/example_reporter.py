@@ -31,10 +31,17 @@ A reporter says where a number is. Adapt this one, save it as measures.py, and s
 {example}"""
 
 
-def reporter_advice(subject: Any, argument: str, parameters: Collection[str] = ()) -> str | None:
-    """Return how to read a model or a returned value by a reporter, or None if it holds nothing."""
+def reporter_advice(
+    subject: Any, argument: str, parameters: Collection[str] = (), before: str = ""
+) -> str | None:
+    """Return how to read a model or a returned value by a reporter, or None if it holds nothing.
+
+    `before` has the reporter's earlier arguments.
+    """
     example = example_reporter(subject, argument, parameters)
-    return None if example is None else ADVICE.format(example=indent(example, "    "))
+    if example is None:
+        return None
+    return ADVICE.format(example=indent(example.replace("(", f"({before}", 1), "    "))
 
 
 def example_reporter(subject: Any, argument: str, parameters: Collection[str] = ()) -> str | None:

@@ -19,13 +19,13 @@ Mesa's neighbourhoods.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from ..calling.intervention import Intervention
 from ..calling.loading import forget
 from ..calling.named_modules import module_in
-from ..calling.reporters import Reporters, reporters_in
+from ..calling.reporters import Reporters, read_by, reporters_in
 from ..calling.stepping import Stepper
 from ..generators import generator_states, state_of
 from ..protocol import Values
@@ -42,24 +42,24 @@ def take_steps(
         if change is not None and stepper.length == change.step:
             change.make(stepper)
         digest.update(repr(stepper.own_step()).encode())
-        reporters.call(stepper.model, stepper.length)
+        reporters.call(stepper.model, step=stepper.length)
     return digest.hexdigest()
 
 
-def state_at_end(subject: Any, own: object, file: str, folder: str) -> Values:
+def state_at_end(subjects: Sequence[Any], own: object, file: str, folder: str) -> Values:
     """Return a hash of the `state`, given the model's `own` results, and the reporters' `names`."""
-    generators = [random_state(subject), *map(state_of, generator_states())]
+    generators = [random_state(subjects[0]), *map(state_of, generator_states())]
     forget(module_in(file, folder).__name__)
     functions = reporters_in(file, folder)
-    readings = [_reading(function, subject) for function in reversed(functions.values())]
+    readings = [_reading(function, subjects) for function in reversed(functions.values())]
     state = hashlib.sha256(repr([generators, own, readings]).encode()).hexdigest()
     return {"state": state, "names": list(functions)}
 
 
-def _reading(function: Callable[[Any], Any], subject: Any) -> object:
+def _reading(function: Callable[..., Any], subjects: Sequence[Any]) -> object:
     report = Report()
     try:
-        metrics = report.flatten({"value": function(subject)}, has_series=True)
+        metrics = report.flatten({"value": read_by(function, *subjects)}, has_series=True)
     except Exception as error:  # noqa: BLE001 - it may need earlier calls, and then fails in both runs
         return type(error).__name__
     return metrics, report.series, report.categories

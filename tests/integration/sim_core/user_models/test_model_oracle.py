@@ -23,6 +23,7 @@ SEEDS = (
     2916,
     3224,
     3846,
+    12800,
     5200149,
 )
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""

@@ -242,6 +242,7 @@ def test_code_that_is_imported_later_counts_too(run: Run, tmp_path: Path) -> Non
     [
         ("herd.py:Hurd", [], "has no Hurd; it defines: Herd, Saved, area, twice"),
         ("heard.py:Herd", [], "there is no file"),
+        ("herd.ipynb:Herd", [], "Pass it in a cell of that notebook"),
         ("herd.py", [], "Name a function or class of a Python file as FILE.py:NAME"),
         ("herd.py:Herd", ["parameters.seed=1"], "experiment.seed"),
         ("herd.py:Herd", ["parameters.growth=1,2"], "add --multirun"),

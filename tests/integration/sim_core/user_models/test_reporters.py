@@ -65,6 +65,45 @@ def test_model_that_runs_in_one_call(project, model, file):
     assert [each["code"] for each in run.details["warnings"]] == ["last-value"]
 
 
+def test_reporter_can_ask_for_what_a_method_returns(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    model = """
+        import random
+
+        class Dice:
+            def __init__(self, seed=0):
+                self.rng, self.sides = random.Random(seed), 6
+
+            def run(self):
+                return [[self.rng.randint(1, self.sides) for _ in range(3)] for _ in range(4)]
+        """
+    reporters = "def best(model, result):\n    return max(map(sum, result)) / model.sides\n"
+    write({"dice.py": model, "measures.py": reporters})
+    done = ran("--model", "dice.py:Dice.run", REPORTERS, "experiment.replicates=2")
+    throws = runpy.run_path("dice.py")["Dice"](SEEDS[0]).run()
+    expected = {"best": max(map(sum, throws)) / 6}
+    assert stored_numbers(done.runs[0]).items() >= expected.items()
+    assert numbers_of_script(done.runs[0]).items() >= expected.items()
+    assert "seed could not be checked" not in str(done.warnings)
+
+
+def test_argument_of_a_builder_gets_no_warning_from_the_annotated_class(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    model = """
+        class Net:
+            def __init__(self, **options):
+                self.options = options
+
+        def run(net: Net, seed=0):
+            return {"size": len(net.options["items"])}
+        """
+    builder = "from m import Net\ndef ring(count=2):\n    return Net(items=range(count))\n"
+    write({"m.py": model, "build.py": builder})
+    done = ran("--model", "m.py:run", "classes.net=build:ring", "parameters.net.count=5")
+    assert done.runs[0]["metrics"]["size"] == 5
+    assert "no effect" not in str(done.warnings)
+
+
 @pytest.mark.usefixtures("project")
 def test_killed_run_keeps_what_a_reporter_remembers():
     spec = first_run("town.py:Town", REPORTERS, STEPS, "checkpoint.every=5")

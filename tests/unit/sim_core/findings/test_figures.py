@@ -90,6 +90,25 @@ def test_formula_is_computed_for_each_run_and_theory_gets_no_dots():
     assert chart.data.query("is_theory")["mean"].tolist() == [0, 2, 4]
 
 
+def test_theory_that_is_true_or_false_gets_no_band():
+    runs, _ = experiment(GOSSIP)
+    data = chart_of(runs, x="churn", y=["y", "churn > 1"], where={"fanout": 2}).data
+    assert data.query("is_theory")["mean"].tolist() == [0, 0, 1]
+    assert data.query("is_theory")["low"].isna().all()
+
+
+def test_logarithmic_axis_says_so():
+    runs, _ = experiment(GOSSIP)
+    chart = chart_of(runs, x="fanout", y="y", log="x")
+    assert "fanout, log scale" in render_chart("c", chart).svg
+
+
+def test_each_heat_map_has_its_own_shades():
+    runs, _ = experiment(GOSSIP)
+    chart = chart_of(runs, y=["y", "cost"], kind="heatmap", facet="outcome")
+    assert render_chart("c", chart).svg.count("role-legend-gradient") == 2
+
+
 def test_one_outcome_over_another():
     runs, table = experiment(GOSSIP)
     data = chart_of(runs, x="cost", y="y", color="fanout").data

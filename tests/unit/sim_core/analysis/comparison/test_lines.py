@@ -22,6 +22,15 @@ def test_claims_hold_on_unions_of_grids_and_no_strong_effect_is_missed():
     assert not found["false: missed"]
 
 
+def test_option_of_some_choices_keeps_no_choice_from_being_compared():
+    capped = grid(rule=["full", "equal"], cap=[1000], clients=[1, 2])
+    points = [*grid(rule=["constant"], clients=[1, 2]), *capped]
+    levels = {"constant": 5, "full": 8, "equal": 9}
+    text = said(lambda rule, **_: levels[rule], points)
+    assert "at constant to 9" in text
+    assert "cap" not in text
+
+
 def test_control_bends_no_curve_and_nothing_is_missing():
     points = [*grid(size=[1, 2, 3, 4], tries=[1, 2, 3]), {"size": 60, "tries": 0}]
     text = said(lambda size, tries: 10 * size + 0 * tries, points)
