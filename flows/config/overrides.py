@@ -189,6 +189,11 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     if model is None or model in choices_of("model"):
         chosen = [] if model is None else [f"model={model}"]
         return [*chosen, f"python={quoted(str(interpreter(python)))}"] if python else chosen
+    if re.fullmatch(r"\S+\.ipynb:[\w.]+", model):
+        raise ConfigurationError(
+            f"--model {model}: a class or function in a notebook cannot be named here. "
+            "Pass it in a cell of that notebook: quorumlab.run(model=NAME, parameters={...})"
+        )
     parts = parts_of(model)
     is_file = os.path.isfile(model)  # noqa: PTH113 - a command may be too long for a path
     is_command = parts is None and "{" not in model and not (is_file and is_script(model))
@@ -216,11 +221,6 @@ def _needs_a_shell(command: str) -> bool:
 def _no_program(model: str, *, is_file: bool) -> str:
     if is_script(model) and " " not in model:
         return f"there is no file {Path(model).absolute()}"
-    if model.rpartition(":")[0].endswith(".ipynb"):
-        return (
-            "a class or function in a notebook cannot be named here. "
-            "Pass it in a cell of that notebook: quorumlab.run(model=NAME, parameters={...})"
-        )
     if is_file:
         starter = STARTERS.get(Path(model).suffix.lower(), "PROGRAM")
         return (

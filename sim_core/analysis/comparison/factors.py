@@ -148,12 +148,13 @@ def _is_number(value: Any) -> bool:
 
 
 def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
-    """Return a factor for each setting that varies."""
+    """Return a factor for each setting that varies, and is not just an option of some choices."""
     keys = dict.fromkeys(key for point in points for key in point.values)
     factors = [
         Factor(plain_name(key), tuple(point.values.get(key) for point in points)) for key in keys
     ]
-    return [factor for factor in factors if len(factor.levels) > 1]
+    varying = [factor for factor in factors if len(factor.levels) > 1]
+    return [factor for factor in varying if not _is_option(factor, varying, points)]
 
 
 def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> list[Factor]:
@@ -167,8 +168,7 @@ def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> 
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
     ['a', 'b']
     """
-    varying = varying_factors(points)
-    kept = [factor for factor in varying if not _is_option(factor, varying, points)]
+    kept = varying_factors(points)
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
         others = [other for other in kept if other is not factor]
         if keeps_groups:
