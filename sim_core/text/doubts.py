@@ -46,6 +46,11 @@ class Doubt:
         """Whether it only costs time."""
         return self.code in ABOUT_SPEED
 
+    @property
+    def is_harmless(self) -> bool:
+        """Whether the numbers that are shown are right in spite of it."""
+        return self.is_about_speed or self.code == "not-kept"
+
     def __str__(self) -> str:
         text = self.message
         if self.subjects:

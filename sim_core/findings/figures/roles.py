@@ -146,13 +146,14 @@ def roles_of(
     names = list(map(plain_name, asked))
     if len(set(names)) < len(names):
         raise UserError("x, color and facet need different factors")
-    base = layout_of(points)
+    base = None if POINT in names else layout_of(points)  # a layout may repeat a point
     cells, columns = _columns(points, base, dict(zip(names, asked, strict=True)), settings)
     if across and len(set(columns[names[0]])) < 2 and len(labels) > 1:
         raise UserError(
             f"x: all these points have the same {names[0]}. Choose a factor that varies"
         )
-    if across and (base is None or names[0] not in [factor.name for factor in base.factors]):
+    is_derived = base is None or not {*names[:1]} <= {factor.name for factor in base.factors}
+    if POINT in names or (across and is_derived):
         columns = _without_followers(columns, names)
     colours = [name for name in map(plain_name, figure.color) if len(set(columns[name])) > 1]
     if len(colours) > 1:

@@ -103,6 +103,14 @@ def test_logarithmic_axis_says_so():
     assert "fanout, log scale" in render_chart("c", chart).svg
 
 
+def test_point_that_lacks_a_factor_has_one_curve():
+    runs, table = experiment(
+        [*grid(rule=["a"], fanout=[2], churn=[0], kind_of=["x", "y"]), FLOOD[0]]
+    )
+    data = chart_of(runs, y="y", kind="ecdf", color="point").data
+    assert (data["share"] > 0).sum() == len(table)
+
+
 def test_each_heat_map_has_its_own_shades():
     runs, _ = experiment(GOSSIP)
     chart = chart_of(runs, y=["y", "cost"], kind="heatmap", facet="outcome")
