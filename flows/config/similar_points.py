@@ -25,14 +25,17 @@ from quorumlab.flows.config.derived_values import why_composed
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.hydra_config import unresolved
 from quorumlab.flows.config.values import load_values
-from quorumlab.flows.config.variables import decides_the_process
+from quorumlab.flows.config.variables import OF_THE_PROCESS, decides_the_process
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.derived import with_values
+from quorumlab.sim_core.schema import ModelSettings
 
 N_COMPARED = 16
 NUMBER = re.compile(r"\+*([\w.]+)=(-?(?:0|[1-9][0-9]*)(\.[0-9]+)?(e[-+]?[0-9]+)?)", re.ASCII)
+SECTIONS = {*OF_THE_PROCESS, *ExperimentConfig.model_fields.keys() - ModelSettings.model_fields}
+"""Only Hydra can let a value in these sections follow a number."""
 Numbers = dict[str, int | float]
 
 
@@ -90,7 +93,8 @@ class SimilarPoints:
         if pattern is None:
             texts = unresolved(self._config_name, overrides).values
             needs_hydra = any(
-                why_composed(values, key) or decides_the_process(key, texts) for key in numbers
+                why_composed(values, key) or decides_the_process(key, texts, SECTIONS)
+                for key in numbers
             )
             pattern = _Pattern(values, config, is_settable=not needs_hydra)
             self._patterns[words] = pattern

@@ -154,7 +154,7 @@ def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
         Factor(plain_name(key), tuple(point.values.get(key) for point in points)) for key in keys
     ]
     varying = [factor for factor in factors if len(factor.levels) > 1]
-    return [factor for factor in varying if not _is_option(factor, varying, points)]
+    return [factor for factor in varying if not _is_option(factor, varying)]
 
 
 def factors_of(points: Sequence[PointResult], *, keeps_groups: bool = False) -> list[Factor]:
@@ -206,7 +206,7 @@ def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: st
     )
 
 
-def _is_option(factor: Factor, factors: Sequence[Factor], points: Sequence[PointResult]) -> bool:
+def _is_option(factor: Factor, factors: Sequence[Factor]) -> bool:
     """Return whether a setting only comes with some choices of a word, and then has one value.
 
     For example, two of three strategies have `cap=1000`. As a factor, `cap` would keep the third
@@ -214,11 +214,8 @@ def _is_option(factor: Factor, factors: Sequence[Factor], points: Sequence[Point
     """
     if len(factor.levels) != 2 or None not in factor.levels:
         return False
-    has_it = [factor.name in map(plain_name, point.values) for point in points]
-    if all(has_it):  # None is a value here
-        return False
     choices = (f for f in factors if all(isinstance(level, str) for level in f.levels))
-    return any(len({*zip(f.values, has_it, strict=True)}) == len(f.levels) for f in choices)
+    return any(len({*zip(f.values, factor.values, strict=True)}) == len(f.levels) for f in choices)
 
 
 def _may_stand_for(factor: Factor, other: Factor) -> bool:

@@ -14,6 +14,7 @@ the runs if its import could depend on the run, or could show in it:
 - It is the user's own code, or a file of the project has its name.
 - Some file of the project may set an environment variable. That is read from the source, since a run
   that has not happened yet may set the variable before it imports the library.
+- Some file of the project may catch warnings or turn them into errors. Libraries add their own filters.
 - The run had changed its variables, its folder or its import path before the import.
 - It is not `is_well_known`, and a trial import in another fork does more than define things (`_is_inert`).
 
@@ -32,6 +33,7 @@ import importlib
 import json
 import mmap
 import os
+import re
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -52,6 +54,8 @@ MAX_NOTED = 200
 SERVER_SCRIPT = f"{PACKAGE_FOLDER}/__main__.py"
 SETTERS = frozenset(("environ", "environb", "putenv", "unsetenv", "load_dotenv"))
 """Names by which code can set an environment variable."""
+
+USES_WARNINGS = re.compile(rb"catch_warnings|(simplefilter|filterwarnings)\([^)]*error")
 
 
 class LateImports:
@@ -92,7 +96,7 @@ class LateImports:
             is_shared = (request["known"] or {}).get("is_shared") and not request["has_edits"]
             with opened.unnoticed():
                 self._project = _Project(is_import_shared=bool(is_shared))
-        if self._project.may_set_variables:
+        if self._project.affects_imports:
             return
         opened.begin()  # what the programs of the previous run have opened must not stay
         for name, is_plain in noted:
@@ -203,14 +207,15 @@ class _Project:
         files = {*loaded, *project.rglob("*.py"), *project.rglob("*.ipynb")}
         self.names = {name for file in files for name in (file.stem, file.parent.name)}
         """The names under which a run could import code of the project."""
-        self.may_set_variables = False
+        self.affects_imports = False
         self.may_move = False
         """Whether a run may change its folder or arguments, which an unknown library may remember."""
         for file in files:
             if file.suffix in (".py", ".ipynb") and os.access(file, os.R_OK) and file.is_file():
                 source = file.read_bytes()
                 is_executed = is_import_shared and file in loaded
-                self.may_set_variables |= _may_set_variables(source, is_executed=is_executed)
+                self.affects_imports |= _may_set_variables(source, is_executed=is_executed)
+                self.affects_imports |= bool(USES_WARNINGS.search(source))
                 self.may_move |= b"chdir" in source or b"argv" in source
 
 

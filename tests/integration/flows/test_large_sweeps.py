@@ -80,6 +80,12 @@ def test_invalid_number_late_in_a_sweep_is_refused():
         plan_of(["churn.crash_rate=0,0.1,0.2,0.3,7"])
 
 
+def test_setting_of_the_experiment_cannot_follow_a_late_number():
+    seed = "experiment.seed=${calc:'max(50, ${parameters.a})'}"
+    with pytest.raises(ConfigurationError, match="points may not differ in experiment"):
+        plan_of(["parameters.a=2,3,4,100", seed])
+
+
 def test_sweep_may_have_more_than_ten_thousand_points():
     model = choose_model("m.py:run", Path(sys.executable))
     sweep = ["parameters.a=range(101)", "parameters.c=range(100)", "experiment.replicates=1"]

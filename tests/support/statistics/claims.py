@@ -281,6 +281,9 @@ def _faults_of(surface, claim):
         allowed = dict(claim.where).get(most.factor, surface.levels[most.factor])
         slices = {x: _at(surface, claim, most.factor, x) for x in (*allowed, most.level)}
         sizes = {x: np.ptp(own.mean(axis=0)) for x, own in slices.items() if len(own)}
+        if isinstance(most.level, Range):  # the largest change must lie within it
+            inner = [x for x in allowed if most.level.low <= x <= most.level.high and x in sizes]
+            sizes[most.level] = max(map(sizes.get, inner), default=0.0)
         if (
             sizes[most.level] < (1 - 2 * SLACK) * max(sizes.values())
             or np.ptp([*sizes.values()]) < 1e-9

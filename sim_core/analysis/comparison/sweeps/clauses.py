@@ -121,8 +121,14 @@ def condition_in_words(layout: Layout, condition: Condition) -> str:
     if not others:
         return f"{factor.name} is {last}"
     codes = [factor.levels.index(level) for level in condition.levels]
-    if factor.is_number and len(others) > 1 and codes[-1] - codes[0] == len(others):
-        return f"{factor.name} is {others[0]} to {last}"
+    starts = [code for code in codes if code - 1 not in codes]
+    ends = [code for code in codes if code + 1 not in codes]
+    if factor.is_number and len(codes) > 2 * len(starts):
+        ranges = (
+            " to ".join(factor.text(factor.levels[code]) for code in sorted({start, end}))
+            for start, end in zip(starts, ends, strict=True)
+        )
+        return f"{factor.name} is {' or '.join(ranges)}"
     excluded = [factor.text(level) for level in factor.levels if level not in condition.levels]
     if len(others) >= MAX_LISTED and len(excluded) <= len(others):
         return f"{factor.name} is not {' or '.join(excluded)}"

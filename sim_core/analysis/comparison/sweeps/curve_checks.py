@@ -237,17 +237,26 @@ def _earliest_and_latest(partner: str, changing: dict[Any, Curve]) -> tuple[Thre
 
 
 def strongest_of(
-    partner: str, curves: dict[Any, Curve], ends: tuple[int, int], alpha: float
+    partner: str,
+    curves: dict[Any, Curve],
+    ends: tuple[int, int],
+    alpha: float,
+    *,
+    has_ranges: bool = False,
 ) -> Strongest | None:
-    """Return the slice in which the change between two places is largest, if another's is clearly smaller."""
+    """Return the slice in which the change between two places is largest, if another's is clearly smaller.
+
+    An inner one of several ranges must clearly beat both outer ones. It may else be any part of a plateau.
+    """
     levels, own = list(curves), list(curves.values())
     at = np.eye(len(own[0].levels))
     weights = [curve.weights_of(at[ends[1]] - at[ends[0]]) for curve in own]
     changes = own[0].surface.means.combined(np.array(weights).T)
     sizes = changes.values * np.sign(changes.values.sum())
     most, least, pick = int(sizes.argmax()), int(sizes.argmin()), np.eye(len(sizes))
-    gap = changes.combined((pick[most] - pick[least])[:, None])
-    if sizes[least] >= WEAKER * sizes[most] or gap.p_of_each()[0] >= alpha / len(sizes):
+    rivals = [least, 0, -1] if has_ranges and 0 < most < len(sizes) - 1 else [least]
+    gaps = changes.combined((pick[most] - pick[rivals]).T)
+    if sizes[least] >= WEAKER * sizes[most] or max(gaps.p_of_each()) >= alpha / len(sizes):
         return None
     quoted = own[most].quoted(ends)
     return Strongest(partner, levels[most], *quoted) if quoted else None

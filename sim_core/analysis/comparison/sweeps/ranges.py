@@ -107,16 +107,18 @@ class _Splitter:
         if is_slight or p_of_any_change(mean) >= self._alpha:
             return any(map(self._changes, lines))
         shape = without_doubtful_turn(mean, mean.shape(self._alpha))
-        return any(self._differs(line, Kind(shape, turn_of(mean, shape))) for line in lines)
+        kind = Kind(shape, turn_of(mean, shape))
+        slight = max(self._least_change, float(np.ptp(mean.judged.values)) / 2)
+        return any(self._differs(line, kind, slight) for line in lines)
 
     def _changes(self, line: Curve) -> bool:
         is_notable = np.ptp(line.judged.values) > self._least_change
         return bool(is_notable and p_of_any_change(line) < self._strict)
 
-    def _differs(self, line: Curve, kind: Kind) -> bool:
-        """Return whether a line is known not to be of a kind. A noisy line never is."""
+    def _differs(self, line: Curve, kind: Kind, slight: float) -> bool:
+        """Return whether a line is known to be of another kind, or to change by less than `slight`."""
         if p_of_any_change(line) >= self._strict:
-            return is_within(pairwise(line.judged)[0], self._least_change)
+            return is_within(pairwise(line.judged)[0], slight)
         if contradicts(line, kind, self._strict):
             return True
         shape = without_doubtful_turn(line, line.shape(self._strict))

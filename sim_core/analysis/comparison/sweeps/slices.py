@@ -276,7 +276,8 @@ class _Describer:
     ) -> list[list[int]]:
         """Return each partner's parts in a block of slices that all have the kind of `seed`.
 
-        The parts of a fine partner are neighbours, since a list of scattered ranges is mostly noise.
+        The parts of a fine partner are neighbours, unless those between them are known to be flat.
+        A list of scattered ranges is mostly noise.
         """
         box = [[code] for code in seed]
         for k in reversed(range(len(partners))):  # the weakest partner may drop out of the words
@@ -284,7 +285,10 @@ class _Describer:
             for code in sorted({place[k] for place in kinds}, key=lambda c: abs(c - seed[k])):
                 layer = [*box[:k], [code], *box[k + 1 :]]
                 are_alike = all(kinds[p] == kinds[seed] for p in kinds if _is_in(p, layer))
-                is_next = may_skip or code in (box[k][0] - 1, box[k][-1] + 1)
+                gap = {*range(code + 1, box[k][0]), *range(box[k][-1] + 1, code)}
+                is_next = may_skip or all(
+                    kinds[p].shape == Shape.NONE for p in kinds if p[k] in gap
+                )
                 if code not in box[k] and are_alike and is_next:
                     box[k] = sorted([*box[k], code])
         return box
@@ -390,7 +394,8 @@ class _Describer:
             if is_sole and (found := thresholds_of(factor.name, curves, claim.shape)):
                 kept = [each for each in claim.stretches if each.part in FLAT_PARTS]
                 return replace(claim, thresholds=found, stretches=tuple(kept))
-            strongest = strongest_of(factor.name, curves, ends, self._alpha)
+            has_ranges = is_fine(self._surface, partner)
+            strongest = strongest_of(factor.name, curves, ends, self._alpha, has_ranges=has_ranges)
             if strongest:
                 return replace(claim, strongest=strongest)
         return claim

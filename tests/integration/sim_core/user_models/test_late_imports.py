@@ -117,6 +117,23 @@ def test_result_does_not_depend_on_which_run_comes_first(library, before, reques
         assert sweep(order) == expected
 
 
+def test_library_adds_its_warning_filter_after_that_of_each_run():
+    source = """
+        import warnings
+
+        def run(x=0, seed=0):
+            warnings.simplefilter("error")
+            import numpy
+            try:
+                warnings.warn("numpy.dtype size changed")  # NumPy ignores this one
+            except Warning:
+                return {"y": 1}
+            return {"y": 0}
+        """
+    write({"m.py": source})
+    assert sweep(ORDERS[0]) == dict.fromkeys(range(3), by_hand(0))
+
+
 def test_own_module_that_is_imported_late_starts_afresh():
     write({"m.py": MODEL.format(before=""), "simkit.py": "VALUE = 7\ncalls = []"})
     assert sweep(ORDERS[0]) == {x: {"y": 7 + x, "calls": 1} for x in range(3)}

@@ -56,6 +56,21 @@ def test_precise_runs_give_the_exact_start_of_an_effect(start):
     assert f"rises with heat only where field is {start} to 19" in text
 
 
+def test_some_noise_does_not_move_the_start_of_an_effect():
+    text = answer(lambda heat, field: heat * (field >= 10) / 2.3, 0.3)
+    assert "rises with heat only where field is 10 to 19" in text
+
+
+def test_effect_on_both_sides_of_a_flat_band_is_told_whole():
+    text = answer(lambda heat, field: 50 + heat * (not 8 <= field <= 11), 0.1)
+    assert "only where field is 0 to 7 or 12 to 19" in text
+
+
+def test_no_part_of_a_plateau_is_called_the_strongest():
+    text = answer(lambda heat, field: heat * (1 + 2 * (field >= 8)) / 20, 0.5)
+    assert not re.search(r"most where field is (8|12) ", text)
+
+
 def test_generated_fine_grids_rarely_get_a_false_claim():
     counts = claims.rates(8, 500, is_fine=True)
     assert counts["with a claim"] == counts["with an effect"]
