@@ -23,6 +23,10 @@ from quorumlab.sim_core.analysis.speed_change import change_of
 
 PR_SET_CHILD_SUBREAPER = 36
 TINY = ("--model", "workloads.py:queue", "parameters.speed=1.2,1.5", "experiment.replicates=20")
+START = (
+    *("--model", "mesa.examples:Schelling", "simulation.steps=20"),
+    *("parameters.homophily=0.2,0.4,0.6,0.8,1", "parameters.density=0.5,0.7,0.9"),
+)
 SERIES = (
     *("--model", "workloads.py:Towns", "parameters.rate=0.3,0.4", "experiment.replicates=40"),
     *("simulation.steps=1000", "orchestrator=none", "tracking=off", "output.plots=false"),
@@ -44,7 +48,7 @@ MECHANISMS = {
         {"sim_core/user_models/model_process/gathering.py": ("SECONDS = 0.1", "SECONDS = 0.0")},
     ),
     "forks": Mechanism(
-        TINY, {"sim_core/system/machine/forked.py": ('sys.platform == "linux"', "False")}
+        START, {"sim_core/system/machine/forked.py": ('sys.platform == "linux"', "False")}
     ),
     "templates": Mechanism(
         TINY,
