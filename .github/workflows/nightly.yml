@@ -29,6 +29,12 @@ jobs:
       - uses: ./.github/actions/prepare
         with:
           python: "3.13"
+      - name: Allow the sandbox in which faults are planted
+        if: matrix.target == 'planted-faults'
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes bubblewrap
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make ${{ matrix.target }}
 
   containers:

@@ -121,7 +121,7 @@ def run_prepared(named: NamedPlan) -> str:
     """
     config, plan, listener = named.config, named.plan, _FormListener()
     tell_flow(f"Experiment {plan.name}: {len(plan.labels)} points, {len(plan.runs)} runs")
-    if config.executor.kind != "slurm":
+    if not config.executor.submits_job:
         run_in_flow(FlowWork.of(named, listener))
         return plan.name
     mark_flow_run(open_workspace(config.workspace).folder, plan.name)

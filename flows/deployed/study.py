@@ -105,7 +105,7 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     _announce(night, config)
     if night.status == Status.WORSE:
         alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
-    if config.executor.kind == "slurm":  # a login host is no place for a benchmark
+    if config.executor.submits_job:  # a login host is no place for a benchmark
         return night
     timed = with_speed(night, config, points, compose, tell_flow)
     if timed != night:

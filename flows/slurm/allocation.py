@@ -56,7 +56,7 @@ def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorCon
         ServiceUnavailable: Ray does not start.
     """
     n_nodes = int(os.environ["SLURM_JOB_NUM_NODES"])
-    if asked.kind not in ("slurm", "ray_cluster") or asked.address != "auto":
+    if not (asked.submits_job or asked.uses_other_machines) or asked.address != "auto":
         yield asked
     elif n_nodes == 1 and asked.partitions == 1:
         n_cpus = min(cpus_of_this_node(), asked.num_cpus or sys.maxsize)

@@ -22,6 +22,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 
 FOR_THE_COMMAND_MB = 2048
 """With Prefect, Great Expectations, MLflow and the figures, or with Ray's own processes."""
+WITHOUT_RESULTS_MB = 1536
+"""So that amount has room for the results of about 200,000 runs."""
 FOR_A_WORKER_MB = 256
 """With a small model that has imported Mesa."""
 CHOSEN_BY = ("SBATCH_MEM_PER_CPU", "SBATCH_MEM_PER_NODE", "SBATCH_MEM_PER_GPU")
@@ -48,10 +50,11 @@ class _Options(argparse.ArgumentParser):
         raise ConfigurationError(f"{message}. Write the option in full", key="executor.sbatch")
 
 
-def memory_options(given: Sequence[str], run_mb: float = 0.0) -> list[str]:
+def memory_options(given: Sequence[str], run_mb: float = 0.0, results_mb: float = 0.0) -> list[str]:
     """Return the option to add to the user's options for `sbatch`, if their job would get too little.
 
     `run_mb` is what the user has reserved for a run. A node must have room for one such run.
+    `results_mb` is what the command needs for the runs and points of this experiment.
     """
     has_chosen = any(w.startswith("--mem") and not w.startswith("--mem-bind") for w in given)
     if has_chosen or any(name in os.environ for name in CHOSEN_BY):
@@ -60,7 +63,8 @@ def memory_options(given: Sequence[str], run_mb: float = 0.0) -> list[str]:
     n_cpus = _cpus_of_a_node(own)
     if n_cpus is None:
         return []
-    needed = math.ceil((FOR_THE_COMMAND_MB + max(FOR_A_WORKER_MB * n_cpus, run_mb)) / n_cpus)
+    for_command = max(FOR_THE_COMMAND_MB, WITHOUT_RESULTS_MB + results_mb)
+    needed = math.ceil((for_command + max(FOR_A_WORKER_MB * n_cpus, run_mb)) / n_cpus)
     partitions = client.memory_settings(
         own.partition or os.environ.get("SBATCH_PARTITION"),
         own.clusters or os.environ.get("SBATCH_CLUSTERS"),

@@ -31,6 +31,7 @@ from quorumlab.flows.slurm.status import about_the_end, describe
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
@@ -60,7 +61,7 @@ FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=
 
 def is_for_slurm(config: ExperimentConfig) -> bool:
     """Return whether an experiment is to be submitted."""
-    return config.executor.kind == "slurm" or FOR_THIS_JOB.get() is not None
+    return config.executor.submits_job or FOR_THIS_JOB.get() is not None
 
 
 def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job:
@@ -147,7 +148,8 @@ def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
     # SLURM cannot mix "or" with "and". Such a job waits for the workspace's lock instead.
     if "?" in (own.dependency or ""):
         dependency = own.dependency
-    memory = memory_options(given, _largest_run_mb(plan))
+    results_mb = RUN_MB * (plan.n_in_all or len(plan.runs)) + POINT_MB * len(plan.labels)
+    memory = memory_options(given, _largest_run_mb(plan), results_mb)
     return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
 
 

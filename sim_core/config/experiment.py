@@ -304,6 +304,21 @@ class ExecutorConfig(Frozen):
     """The options that `executor=slurm` passes to SLURM's `sbatch`, such as `--nodes=2
     --time=4:00:00`."""
 
+    @property
+    def submits_job(self) -> bool:
+        """Whether the command hands the experiment to a scheduler, and does not execute it."""
+        return self.kind == "slurm"
+
+    @property
+    def uses_other_machines(self) -> bool:
+        """Whether this process sends runs to the nodes of a cluster."""
+        return self.kind == "ray_cluster"
+
+    @property
+    def runs_in_driver(self) -> bool:
+        """Whether the runs are executed in the command's own process, one after the other."""
+        return self.kind == "inline"
+
     @field_validator("address", mode="before")
     @classmethod
     def _is_not_a_client(cls, address: Any) -> Any:

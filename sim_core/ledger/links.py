@@ -34,7 +34,8 @@ ADD_RUN = """
     VALUES (?, ?, ?, ?, ?, ?, 1, 0, 'planned', 0, 0, 0, 0, 0)"""
 ADD_LINK = """
     INSERT INTO experimentrun (experiment, run, point, replicate, horizon, published)
-    SELECT ?, min(id), ?, ?, ?, false FROM run WHERE run_key = ?"""
+    SELECT ?, id, ?, ?, ?, false FROM run WHERE run_key = ? ORDER BY attempt LIMIT 1"""
+"""For `min(id)`, a PostgreSQL without statistics would read all earlier runs, for each run."""
 PLACE_LINK = "UPDATE experimentrun SET point = ?, horizon = ? WHERE experiment = ? AND run = ?"
 MOVE_LINK = """
     UPDATE experimentrun SET run = ?, run_state = ?, steps_done = ?, ledger_head = ?,

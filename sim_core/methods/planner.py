@@ -19,6 +19,8 @@ from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb
 
+RUN_MB = 0.0021
+"""The driver's memory for a run with three metrics."""
 POINT_MB = 0.04
 """The memory that a point takes in the driver. That is many times as much as a run."""
 MANY_POINTS = 100_000

@@ -55,7 +55,7 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
         ]
 
     lines: list[str] = []
-    if config.requirements and config.executor.kind == "ray_cluster":
+    if config.requirements and config.executor.uses_other_machines:
         lines = requirement_lines(config.requirements, start_of(points[0].frozen))
         if not any("--hash" in line for line in lines):  # pip would want one for every line
             lines += _pins(store.version(points[0].frozen).libraries)

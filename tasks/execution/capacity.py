@@ -29,7 +29,7 @@ def refuse_what_does_not_fit(
     Raises:
         ConfigurationError: they do not fit.
     """
-    if executor.kind == "slurm":  # the job checks its own node
+    if executor.submits_job:  # the job checks its own node
         return
     sizes = [(Sizing.of(load_model(config.model)).size(config), config) for config in configs]
     sizes.sort(key=lambda found: -found[0])
@@ -48,6 +48,6 @@ def refuse_what_does_not_fit(
 
 def n_workers(executor: ExecutorConfig) -> int:
     """Return how many runs an executor executes at the same time."""
-    if executor.kind == "inline":
+    if executor.runs_in_driver:
         return 1
     return max(1, (executor.num_cpus or usable_processors()) // executor.partitions)

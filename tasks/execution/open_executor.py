@@ -59,7 +59,7 @@ def open_executor(
         UserError: the token of the cluster is missing.
         ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
     """
-    if config.kind == "slurm":
+    if config.submits_job:
         raise ConfigurationError("executor=slurm is for whole experiments. Here, use executor=auto")
     shared = _shared_ray(config, workspace)
     needs = needs or Needs()

@@ -86,7 +86,7 @@ def ray_executor(
         with closing(RayExecutor(config, log, is_local=False, needs=needs, warn=warn)) as executor:
             yield executor
         return
-    if config.kind == "ray_cluster":
+    if config.uses_other_machines:
         with link_to_cluster(
             config.address, needs or Needs(), log.experiment if log else ""
         ) as link:

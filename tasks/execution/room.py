@@ -28,7 +28,7 @@ class Room:
     ) -> None:
         """`node_sizes` returns None if the executor has only this machine."""
         self._least = _size(RunKind(needs.cpus, needs.memory_mb))
-        self._node_sizes = node_sizes if config.kind == "ray_cluster" else lambda: None
+        self._node_sizes = node_sizes if config.uses_other_machines else lambda: None
         self._machine = config.num_cpus or usable_processors(), usable_memory_mb()
         self._max_cpus = config.num_cpus or math.inf
 

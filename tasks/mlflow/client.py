@@ -34,6 +34,7 @@ MANY_RUNS = 20
 """Fewer take MLflow itself less than a second."""
 SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
+FORBIDDEN = r"error code 403|PERMISSION_DENIED"
 CAUSES = {
     r"too many 429|error code 429|REQUEST_LIMIT_EXCEEDED": RATE_LIMIT,
     r"CERTIFICATE_VERIFY_FAILED": "its certificate is not trusted. Set MLFLOW_TRACKING_SERVER_CERT_PATH",
@@ -41,6 +42,8 @@ CAUSES = {
     r"too many 5\d\d": "the server answers with errors. See its log",
     r"Max retries exceeded": "the server does not answer",
     r"error code 401|UNAUTHENTICATED": "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD",
+    FORBIDDEN: "your login lacks the permission (status 403). If another user has an experiment of this "
+    "name there, ask for the permission EDIT, or set tracking.prefix=YOUR_NAME/ to get your own",
 }
 WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
 """Schemes of the stores that leave it to the client where files go."""
@@ -146,6 +149,18 @@ def _cause(error: str) -> str:
     """Return why a request has failed. MLflow words most causes alike."""
     found = (cause for pattern, cause in CAUSES.items() if re.search(pattern, error))
     return next(found, error.strip().partition("\n")[0][:300])
+
+
+@contextmanager
+def unless_forbidden() -> Iterator[None]:
+    """End a block early if the server refuses a request to this login. `EDIT` does not allow deleting."""
+    from mlflow.exceptions import MlflowException
+
+    try:
+        yield
+    except MlflowException as error:
+        if not re.search(FORBIDDEN, str(error)):
+            raise
 
 
 def patiently(work: Callable[[], Result], note: Callable[[str], None]) -> Result:

@@ -48,7 +48,12 @@ from quorumlab.tasks.mlflow.additions import (
     copy_additions,
     record_of,
 )
-from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow.client import (
+    mlflow_client,
+    optional_files,
+    search_runs,
+    unless_forbidden,
+)
 from quorumlab.tasks.mlflow.completion import LiveRuns, live_tags
 from quorumlab.tasks.mlflow.content import UNFINISHED, WHOLE, Content, contents_of
 from quorumlab.tasks.mlflow.creation import (
@@ -337,7 +342,10 @@ def _successors(
 
 
 def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
-    """Delete a run once its successor has all that users added. Otherwise mark it as superseded."""
+    """Delete a run once its successor has all that users added. Otherwise mark it as superseded.
+
+    So is a run that the login may not delete, or its point would be there twice.
+    """
     client, run = target.client, old.info.run_id
     end_run(client, old)
     is_redundant = has_files = False
@@ -347,13 +355,15 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
         is_redundant = not added or bool(successor and copy_additions(client, added, successor))
     if successor:
         client.set_tag(run, REPLACED_BY, successor)
-    if not is_redundant:
-        client.set_tag(run, KIND, SUPERSEDED)
-        client.set_tag(run, NAME, f"{old.info.run_name} ({SUPERSEDED})")
-    elif has_files or SUBJECT not in old.data.tags:  # links to a user's files keep working
-        client.delete_run(run)
-    else:
-        _delete(client, [old], target.workspace)
+    if is_redundant:
+        with unless_forbidden():
+            if has_files or SUBJECT not in old.data.tags:  # links to a user's files keep working
+                client.delete_run(run)
+            else:
+                _delete(client, [old], target.workspace)
+            return
+    client.set_tag(run, KIND, SUPERSEDED)
+    client.set_tag(run, NAME, f"{old.info.run_name} ({SUPERSEDED})")
 
 
 def delete_published(

@@ -46,7 +46,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         UserError: a point, a data file, the workspace or the name cannot be used.
         RunFailed: a run failed.
     """
-    for_slurm = config if config.executor.kind == "slurm" else None
+    for_slurm = config if config.executor.submits_job else None
     if for_slurm is not None:
         config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
     named = prepare(config, points)

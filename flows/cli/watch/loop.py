@@ -180,7 +180,7 @@ class Watch:
         last, self._last = self._last, None
         with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
             config, points = self._compose()
-        if config.executor.kind == "slurm":
+        if config.executor.submits_job:
             raise ConfigurationError("--watch would submit a job for each save. Add executor=auto")
         self._inputs.read_settings(config, points)
         self._saves.watch(self._inputs.places)

@@ -17,7 +17,7 @@ from quorumlab.flows.speed.benchmarks.samples import seconds_of
 from quorumlab.flows.speed.estimates.storage import Stored
 from quorumlab.flows.speed.estimates.trial import TriedRun
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.methods.planner import POINT_MB
+from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import may_share_steps, prefix_groups, shared_steps
@@ -45,7 +45,7 @@ PLOTS = Cost(1.5, 100, 1.0)
 RAY = Cost(5.0, 750)
 WORKER = Cost(memory_mb=70)
 """Without the model."""
-RUN = Cost(0.0008, 0.0021, 0.0017)
+RUN = Cost(0.0008, RUN_MB, 0.0017)
 """With three metrics. Memory and disk space are the growth from 20,000 to 100,000 runs."""
 POINT = Cost(0.008, POINT_MB, 0.002)
 PUBLISHED_POINT = Cost(0.018, 0, 0.013)
@@ -150,7 +150,7 @@ def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
     executor = config.executor
     needs = Placement.of(load_model(config.model)).needs(config, plan.configs)
     points = list(map(needs.of_point, plan.configs))
-    if executor.kind == "ray_cluster":  # the memory of this machine is no limit there
+    if executor.uses_other_machines:  # the memory of this machine is no limit there
         points = [replace(each, memory_mb=None) for each in points]
     machine = n_workers(executor), usable_memory_mb()
     return [max(1, each.runs_at_once(*machine)) for each in points]

@@ -24,7 +24,12 @@ from quorumlab.tasks.mlflow.additions import (
     additions_to,
     tags_to_update,
 )
-from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow.client import (
+    mlflow_client,
+    optional_files,
+    search_runs,
+    unless_forbidden,
+)
 from quorumlab.tasks.mlflow.completion import (
     KINDS,
     MEAN,
@@ -240,7 +245,8 @@ def end_runs(ledger: Ledger, file: Path) -> None:
                 if is_live(run) and not are_needed:
                     with optional_files(client, tracking, run.info.run_id, []):  # in doubt it stays
                         if not additions_to(client, run.info.run_id, None, ()):
-                            client.delete_run(run.info.run_id)
+                            with unless_forbidden():
+                                client.delete_run(run.info.run_id)
     file.unlink(missing_ok=True)
 
 

@@ -124,7 +124,7 @@ class LiveUpdates:
         try:
             threading.Thread(target=self._send, args=[changes], name="mlflow", daemon=True).start()
             yield replace(session, listener=cast("ProgressListener", changes))
-            is_alone = session.config.executor.kind == "inline"
+            is_alone = session.config.executor.runs_in_driver
             is_worth_it = fork_server() is not None or changes.n_points >= MANY_POINTS
             if changes.has_simulated and is_worth_it and not is_alone:
                 try:

@@ -56,6 +56,11 @@ def test_node_gets_room_for_one_large_run():
     assert memory_options(["-c32", "-plarge"], 13_952) == []
 
 
+def test_command_gets_room_for_the_results_of_a_million_runs():
+    assert memory_options([], results_mb=2_100) == ["--mem-per-cpu=3892M"]
+    assert memory_options([], results_mb=100) == ["--mem-per-cpu=2304M"]
+
+
 def test_cluster_may_come_from_a_variable(monkeypatch):
     monkeypatch.setenv("SBATCH_CLUSTERS", "other")
     assert memory_options([]) == []

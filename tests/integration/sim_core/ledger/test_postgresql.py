@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
+from tests.support.hosts.network import wait_until
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
 from tests.support.own_models.batched_walk import RandomWalk
 from tests.support.services.postgres import Postgres, copy_ledger, open_postgres
@@ -165,3 +167,19 @@ def test_series_have_the_documented_rows_and_head(ledger, register, execute, mon
     )
     assert ledger.row_counts({run.id: 130}) == {run.id: 3 * 130 + 2}
     assert validate_with_great_expectations(ledger, [run]).success
+
+
+def test_new_ledger_reads_few_rows_for_each_run_that_it_registers(open_ledger, register, make_spec):
+    ledger, spec, n_runs = open_ledger(), make_spec(), 3_000
+    register(ledger, *(replace(spec, run_key=f"{n:064x}", replicate=n) for n in range(n_runs)))
+    ledger.dispose()  # a connection reports what it has read when it ends
+    query = text(
+        "SELECT n_tup_ins, seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'run'"
+    )
+
+    def counts():
+        with ledger.engine.connect() as connection:
+            return connection.execute(query).one()
+
+    wait_until(lambda: counts()[0] == n_runs)
+    assert counts()[1] < 10 * n_runs
