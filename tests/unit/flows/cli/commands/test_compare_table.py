@@ -15,6 +15,7 @@ import pytest
 from scipy import stats
 from statsmodels.stats.multitest import multipletests
 
+from quorumlab.tasks.mlflow.client import load_mlflow
 from quorumlab.tasks.mlflow.database import TEMPLATE
 from tests.support.commands.inline import call
 
@@ -97,6 +98,7 @@ def test_untidy_rows_are_accepted_or_pointed_out(table: pd.DataFrame) -> None:
 def test_runs_in_mlflow_are_compared(
     store: str, table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    load_mlflow()  # without its telemetry
     from mlflow import MlflowClient
 
     if store.startswith("sqlite") and TEMPLATE.exists():  # migrations take seconds
