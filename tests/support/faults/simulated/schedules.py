@@ -132,7 +132,7 @@ class Simulator:
             access: storage | {"is_at_work": locks.is_at_work},
             claims: {"is_simulating": locks.is_simulating, "time": clock},
             mlflow_runs: {
-                "mlflow_client": lambda *_: self.mlflow.client(),
+                "mlflow_client": lambda *_, **__: self.mlflow.client(),
                 "additions_to": lambda *_: None,
             },
             LiveUpdates: {"_send": lambda *_: None},  # it leads to a real process
