@@ -47,8 +47,8 @@ WORKER = Cost(memory_mb=70)
 """Without the model."""
 RUN = Cost(0.0008, RUN_MB, 0.0017)
 """With three metrics. Memory and disk space are the growth from 20,000 to 100,000 runs."""
-POINT = Cost(0.008, POINT_MB, 0.002)
-PUBLISHED_POINT = Cost(0.018, 0, 0.013)
+POINT = Cost(0.002, POINT_MB, 0.002)
+PUBLISHED_POINT = Cost(0.003, 0, 0.013)
 VALUE = Cost(1.5e-6, 0, 3e-6)
 """One value of a series, on its way from the ledger to `steps.parquet`."""
 REFERENCE_SECONDS = 0.03
