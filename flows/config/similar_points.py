@@ -91,9 +91,9 @@ class SimilarPoints:
         values = load_values(self._config_name, overrides)[0]
         config = experiment_config(values)
         if pattern is None:
-            texts = unresolved(self._config_name, overrides).values
+            written = unresolved(self._config_name, overrides).values
             needs_hydra = any(
-                why_composed(values, key) or decides_the_process(key, texts, SECTIONS)
+                why_composed(values, key) or decides_the_process(key, written, SECTIONS)
                 for key in numbers
             )
             pattern = _Pattern(values, config, is_settable=not needs_hydra)
