@@ -2,6 +2,7 @@
 
 A mechanism is switched off by replacing a string in a copy of the package. Both copies then take turns with
 the same command. A sample is the processor time of all its processes, which other programs hardly disturb.
+The elapsed time is printed too, and needs an idle machine.
 """
 
 import argparse
@@ -12,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from contextlib import suppress
 from pathlib import Path
 from statistics import median
@@ -78,19 +80,34 @@ def copy_of_package(original, folder, changes):
     return folder
 
 
-def processor_seconds(code, arguments):
-    """Run a sweep in a new folder with the package in `code`."""
+def measure(code, arguments):
+    """Run a sweep in a new folder with the package in `code`, and return both kinds of time."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     with tempfile.TemporaryDirectory() as folder:
         shutil.copy(workloads.__file__, folder)
         command = [Path(sys.executable).with_name("quorumlab"), "run", "-m", *arguments]
         variables = os.environ | {"PYTHONPATH": str(code)}
+        began = time.perf_counter()
         subprocess.run(command, cwd=folder, env=variables, capture_output=True, check=True)
+        elapsed = time.perf_counter() - began
         with suppress(ChildProcessError):  # none is left
             while True:
                 os.wait()
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    used = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return {"processor time": used, "elapsed time": elapsed}
+
+
+def report(name, with_it, without_it):
+    for kind in with_it[0]:
+        usual = [sample[kind] for sample in with_it]
+        without = [sample[kind] for sample in without_it]
+        change = change_of(without, usual, is_paired=True)
+        print(
+            f"{name}, {kind}: {median(usual):.1f} s with it, {median(without):.1f} s without it, "
+            f"{change.ratio:.2f} times ({change.low:.2f} to {change.high:.2f})",
+            flush=True,
+        )
 
 
 def main():
@@ -112,15 +129,10 @@ def main():
             samples = {name: [] for name in copies}
             for turn in range(options.repeat):
                 for name in reversed(copies) if turn % 2 else copies:
-                    samples[name].append(processor_seconds(copies[name], arguments))
+                    samples[name].append(measure(copies[name], arguments))
             usual = samples.pop("")
             for name, without in samples.items():
-                change = change_of(without, usual, is_paired=True)
-                print(
-                    f"{name}: {median(usual):.1f} s with it, {median(without):.1f} s without it, "
-                    f"{change.ratio:.2f} times ({change.low:.2f} to {change.high:.2f})",
-                    flush=True,
-                )
+                report(name, usual, without)
 
 
 if __name__ == "__main__":

@@ -73,12 +73,19 @@ def render(parts: Iterable[Section]) -> Gallery:
 
 
 def main_charts(parts: Iterable[Section]) -> Iterator[Section]:
-    """Yield the first chart, which shows the answer, and the time courses."""
+    """Yield the first chart, which shows the answer, and the time courses.
+
+    The sections after these two are never built.
+    """
     is_first = True
+    has_courses = False
     for title, charts in parts:
         kept = charts if title == OVER_STEPS else dict(islice(charts.items(), is_first))
         is_first = is_first and not kept
+        has_courses = has_courses or title == OVER_STEPS
         yield title, kept
+        if has_courses and not is_first:
+            return
 
 
 def drawings(parts: Iterable[Section]) -> Iterator[tuple[str, Drawing]]:
