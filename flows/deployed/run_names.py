@@ -4,11 +4,10 @@
 the next one gets `Quota-2nd-try-2`, and no finished result changes.
 
 A name that Prefect has generated names nothing. Prefect does not record who has named a flow run, so
-such a name is known by its words. Prefect makes them in three places:
+such a name is known by its words. Prefect makes them in two places:
 
 - its server, for schedules and programs: `ruby-otter`
 - its form: `Sleek-Asp`
-- the form of its older pages: `omega652-fina-reach`
 
 The words are looked up in Prefect's own lists, because a pattern alone would take `beta-sweep` for
 generated.
@@ -35,11 +34,6 @@ from quorumlab.sim_core.system.folders.workspace import open_workspace
 
 PAGES = Path(prefect.__file__).parent / "server"
 FORM_SCRIPTS = "ui-v2/assets/deployment_._id.run-*.js"
-OLDER_SCRIPTS = "ui/assets/index-*.js"
-GREEK_LETTER = (
-    "(?:alpha|beta|gamma|delta|epsilon|zeta|eta|theta|iota|kappa|lambda|mu|nu|xi|omicron|pi|rho"
-    r"|sigma|tau|upsilon|phi|chi|psi|omega)\d*"
-)
 
 
 def given_name() -> str | None:
@@ -56,8 +50,8 @@ def given_name() -> str | None:
 def is_generated(name: str) -> bool:
     """Return whether Prefect could have made up the name of a flow run.
 
-    >>> [is_generated(name) for name in ("ruby-otter", "Sleek-Asp", "omega652-fina-reach")]
-    [True, True, True]
+    >>> [is_generated(name) for name in ("ruby-otter", "Sleek-Asp")]
+    [True, True]
     >>> [is_generated(name) for name in ("small-fleet", "Small-Fleet", "beta-sweep")]
     [False, False, False]
     """
@@ -65,12 +59,8 @@ def is_generated(name: str) -> bool:
     if first in _server_words("adj_any") and rest in _server_words("subj"):
         return True
     if first.istitle() and rest:
-        adjectives = _page_words(FORM_SCRIPTS, "Sleek")
-        return first in adjectives and rest in _page_words(FORM_SCRIPTS, "Aardvark")
-    if re.fullmatch(GREEK_LETTER, first) and (rest or not first.isalpha()):
-        stars = _page_words(OLDER_SCRIPTS, "andromedae")
-        star, _, ending = rest.rpartition("-")
-        return rest in stars or (star in stars and ending in _page_words(OLDER_SCRIPTS, "conflux"))
+        adjectives = _page_words("Sleek")
+        return first in adjectives and rest in _page_words("Aardvark")
     return False
 
 
@@ -79,12 +69,12 @@ def _server_words(kind: str) -> set[str]:
     return set(entry.get("words", ())).union(*map(_server_words, entry.get("lists", ())))
 
 
-def _page_words(scripts: str, member: str) -> set[str]:
+def _page_words(member: str) -> set[str]:
     """Return the list of words in Prefect's scripts that has a member.
 
     A script has a short list as [`a`,`b`], and a long one as `a.b`.split(`.`).
     """
-    for file in PAGES.glob(scripts):
+    for file in PAGES.glob(FORM_SCRIPTS):
         script = file.read_text("utf-8")
         for found in re.finditer(f"[`.]{member}[`.]", script):
             begin, end = script.rfind("=", 0, found.start()), found.end()

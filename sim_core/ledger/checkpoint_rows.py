@@ -57,7 +57,8 @@ def ends_of_results(connection: Connection, runs: Sequence[int]) -> set[tuple[in
     for links in (table.c for table in LINK_TABLES):
         results = select(links.run, links.horizon).where(links.run_state.in_(WITH_RESULT))
         for part in in_parts(runs):
-            found.update(connection.execute(results.where(among(links.run, part))).tuples())
+            rows = connection.execute(results.where(among(links.run, part)))
+            found.update((row.run, row.horizon) for row in rows)
     return found
 
 

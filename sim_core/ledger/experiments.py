@@ -262,7 +262,7 @@ class ExperimentTables(Database):
 
 
 @cache
-def _runs_query() -> Select[Any]:
+def _runs_query() -> Select[*tuple[Any, ...]]:
     """Return the query for some `runs` of the experiment `name`. It takes longer to build than to run."""
     own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
     results = SUMMARIES.alias().c
@@ -291,12 +291,12 @@ def _runs_query() -> Select[Any]:
 
 
 @cache
-def _filled_query() -> Select[Any]:
+def _filled_query() -> Select[*tuple[Any, ...]]:
     """Return the query whether each of `row_tables` has a row."""
     return select(*(select(table.c.run).exists() for table in row_tables()))
 
 
-def _counting(table: Table, n_steps: int) -> Select[tuple[int, int]]:
+def _counting(table: Table, n_steps: int) -> Select[int, int]:
     """Return the query for the number of each attempt's entries in its first steps."""
     if table is SERIES:  # the series of a function, which is one step, may have any length
         is_cut = (SERIES.c.step + SERIES.c.n_values > n_steps) & (RUNS.c.steps > 1)

@@ -49,7 +49,7 @@ from quorumlab.sim_core.runs.checkpoints import NAME, CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
 
 
-def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
+def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any, Any, Any]]:
     """Return the checkpoints of finished runs that no run resumes from: `run`, `step`, `n_bytes`.
 
     Those are all before the last one, unless a shorter experiment ends or is to start there,
@@ -79,7 +79,7 @@ def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
     return [row for row in found if (row.run, row.step) not in in_use]
 
 
-def drop_checkpoints(ledger: Ledger, checkpoints: Sequence[Row[Any]]) -> list[str]:
+def drop_checkpoints(ledger: Ledger, checkpoints: Sequence[Row[Any, Any, Any]]) -> list[str]:
     """Delete the rows of checkpoints whose runs were not claimed meanwhile; return files without rows.
 
     The files are the caller's to remove, afterwards: a row never lacks its file.
@@ -96,7 +96,7 @@ def drop_checkpoints(ledger: Ledger, checkpoints: Sequence[Row[Any]]) -> list[st
     return ledger.write(write) if checkpoints else []
 
 
-def _locked(connection: Connection, runs: Select[tuple[int]]) -> list[int]:
+def _locked(connection: Connection, runs: Select[int]) -> list[int]:
     """Return the ids of runs, locked until the transaction ends."""
     return list(connection.execute(runs.order_by(RUNS.c.id).with_for_update()).scalars())
 

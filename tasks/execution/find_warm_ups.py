@@ -67,9 +67,9 @@ class WarmUps:
             RUNS.c.state != State.QUARANTINED,
         )
         with session.ledger.reading() as connection:
-            for run, run_key, identity, seed, replicate, step in connection.execute(attempts):
-                self._add(run, run_key, identity, (seed, replicate), step)
-                self.resumable.add(run_key)
+            for row in connection.execute(attempts):
+                self._add(row.id, row.run_key, row.config, (row.seed, row.replicate), row.step)
+                self.resumable.add(row.run_key)
 
     def note(self, run: int, spec: RunSpec, step: int) -> None:
         """Learn that an attempt has stored a checkpoint."""

@@ -14,7 +14,6 @@ from dataclasses import replace
 from functools import cache, lru_cache
 from io import FileIO
 
-import importlib_metadata
 import psutil
 import threadpoolctl
 import typer
@@ -52,8 +51,7 @@ def install_caches():
     _remember_choices()
     _remember_hydras_own_files()
     _remember_thread_pools()
-    for module in (importlib.metadata, importlib_metadata):  # the backport takes over once imported
-        _remember_package_metadata(module.Distribution)
+    _remember_package_metadata(importlib.metadata.Distribution)
     _remember_interpolations()
     if sys.platform == "linux":
         _remember_lasting_parents()

@@ -22,7 +22,6 @@ SOURCES = ("flows", "tasks", "sim_core", "deployments/dashboard", "deployments/p
 USERS_PYTHON = ROOT / "sim_core/user_models/model_process"
 """Its code imports the libraries of a user's model, from the user's environment."""
 NOT_IMPORTED = {
-    "fastapi": "pinned for Prefect's server",
     "pip": "Ray runs it",
     "psycopg": "SQLAlchemy loads it",
     "py-spy": "`profile` runs it",

@@ -17,7 +17,6 @@ def test_names_of_prefects_server_are_known_as_generated():
     ("name", "expected"),
     [
         ("Intelligent-Saola", None),  # as Prefect's form has offered it
-        ("beta-canis-majoris", None),
         ("alpha", "alpha"),
         ("../Quota, 2nd try!", "Quota-2nd-try"),
         ("実験", None),
