@@ -43,6 +43,7 @@ spec:
             startupProbe: &slow
               httpGet: &raylet {path: /api/local_raylet_healthz, port: 52365}
               periodSeconds: 5
+              timeoutSeconds: 5
               failureThreshold: 60
             readinessProbe: &ready {httpGet: *raylet, periodSeconds: 10, timeoutSeconds: 5}
             livenessProbe: &alive {httpGet: *raylet, periodSeconds: 20, timeoutSeconds: 5, failureThreshold: 6}

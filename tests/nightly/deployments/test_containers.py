@@ -125,6 +125,31 @@ def test_sweep_from_the_form_survives_a_killed_worker_and_a_restart_of_postgresq
     expect(page.locator("svg:visible").get_by_text("Outcome/richest").first).to_be_visible()
 
 
+def test_worker_joins_the_new_head_after_a_restart_of_ray(compose):
+    def n_living_nodes():
+        nodes = ("ray", "list", "nodes", "--address=127.0.0.1:6379", "--filter=state=ALIVE")
+        return compose("exec", "--no-TTY", "ray-head", *nodes, check=False).count("ALIVE")
+
+    assert n_living_nodes() == 3
+    compose("restart", "--no-deps", "ray-head")
+    wait_until(lambda: n_living_nodes() == 3, team.PATIENCE_SECONDS)
+    assert "is not a node of the Ray cluster" in compose("logs", "worker")
+    deployment = compose.prefect.ask("GET", "deployments/name/study/nightly")
+    path = f"deployments/{deployment['id']}/create_flow_run"
+    compose.prefect.expect_completed(compose.prefect.ask("POST", path, {})["id"])
+    printed = compose.in_worker(
+        "quorumlab",
+        "run",
+        "+study=example",
+        *SERVERS,
+        "executor=ray_cluster",
+        "executor.address=ray-head:6379",
+        "experiment.seed=99",
+        "output.plots=false",
+    )
+    assert "8 of 8 runs finished (0 reused)" in printed
+
+
 def test_schedule_fires(compose):
     flow_run = compose.prefect.next_night()
     assert flow_run["created_by"]["type"] == "SCHEDULE"
