@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 from base64 import b64encode
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlsplit
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
@@ -25,6 +26,10 @@ from quorumlab.tasks.mlflow.groups import (
 from quorumlab.tasks.mlflow.owner import Owner
 from quorumlab.tasks.session import Session
 
+if TYPE_CHECKING:
+    import httpx
+
+EXPERIMENTS_PER_PAGE = 1_000
 ALL_POINTS = "All points in MLflow"
 ANSWER_SECONDS, LINK_SECONDS = 5.0, 1.0
 
@@ -44,39 +49,24 @@ def _login() -> dict[str, str]:
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     """Return the pages of an experiment by title; none without an MLflow server.
 
-    The server comes from MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL if browsers reach
-    it at another address.
+    The server comes from `tracking.uri`, MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL if
+    browsers reach it at another address.
 
     Raises:
         ServiceUnavailable: the server does not answer.
     """
-    named = os.environ.get("MLFLOW_TRACKING_URI", "")
-    server = named if named.startswith("http") else address_of(workspace, MLFLOW)
-    if server is None:
-        return {}
-    import httpx
-
     with opened(workspace) as (place, ledger):
         experiment = ledger.experiment(name)
         if experiment is None:
             return {}
+        named = experiment.config.get("tracking", {}).get("uri")
+        named = named or os.environ.get("MLFLOW_TRACKING_URI", "")
+        server = named if named.startswith("http") else address_of(workspace, MLFLOW)
+        if server is None:
+            return {}
         mark = Owner(ledger, experiment, place.folder).mark
     wanted = runs_filter(name, mark)
-    try:
-        with httpx.Client(
-            base_url=f"{server}/api/2.0/mlflow/", timeout=ANSWER_SECONDS, headers=_login()
-        ) as http:
-            found = http.post("experiments/search", json={"max_results": 1_000}).raise_for_status()
-            question = {
-                "experiment_ids": [each["experiment_id"] for each in found.json()["experiments"]],
-                "filter": f"{wanted} AND tags.`quorumlab.kind` = 'point'",
-                "order_by": ["attributes.start_time"],
-                "max_results": MAX_COMPARED,
-            }
-            answer = http.post("runs/search", json=question).raise_for_status()
-    except httpx.HTTPError as error:
-        raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
-    runs = answer.json().get("runs", [])
+    runs = _search_points(server, wanted)
     if not runs:
         return {}
     number, page = runs[0]["info"]["experiment_id"], _pages_of(server)
@@ -88,6 +78,40 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         ALL_POINTS: f"{page}/experiments/{number}/{listed}{ONLY_TRAINING}",
         "Points side by side in MLflow": page.removesuffix("#") + comparison_page(number, ids),
     }
+
+
+def _search_points(server: str, wanted: str) -> list[dict[str, Any]]:
+    """Return the first points that match a filter, from whichever MLflow experiment has them."""
+    import httpx
+
+    base_url = f"{server.rstrip('/')}/api/2.0/mlflow/"
+    try:
+        with httpx.Client(base_url=base_url, timeout=ANSWER_SECONDS, headers=_login()) as http:
+            for experiment_ids in _experiment_ids(http):
+                question = {
+                    "experiment_ids": experiment_ids,
+                    "filter": f"{wanted} AND tags.`quorumlab.kind` = 'point'",
+                    "order_by": ["attributes.start_time"],
+                    "max_results": MAX_COMPARED,
+                }
+                answer = http.post("runs/search", json=question).raise_for_status().json()
+                if answer.get("runs"):
+                    return list(answer["runs"])
+    except httpx.HTTPError as error:
+        raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
+    return []
+
+
+def _experiment_ids(http: httpx.Client) -> Iterator[list[str]]:
+    """Yield the IDs of a server's experiments, one page at a time. MLflow omits empty lists."""
+    question: dict[str, object] = {"max_results": EXPERIMENTS_PER_PAGE}
+    while True:
+        page = http.post("experiments/search", json=question).raise_for_status().json()
+        if experiments := page.get("experiments"):
+            yield [experiment["experiment_id"] for experiment in experiments]
+        if not page.get("next_page_token"):
+            return
+        question["page_token"] = page["next_page_token"]
 
 
 def _tag(run: dict[str, Any], key: str) -> str | None:
@@ -116,7 +140,9 @@ def live_link(session: Session) -> str | None:
         title = caller.experiment_name or title
     address = f"{server.rstrip('/')}/api/2.0/mlflow/experiments/get-by-name"
     try:
-        found = httpx.get(address, params={"experiment_name": title}, timeout=LINK_SECONDS)
+        found = httpx.get(
+            address, params={"experiment_name": title}, headers=_login(), timeout=LINK_SECONDS
+        )
         number = int(found.raise_for_status().json()["experiment"]["experiment_id"])
     except (httpx.HTTPError, ValueError, KeyError):  # publishing says so if the server is away
         return f"{page}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"

@@ -32,7 +32,7 @@ SHOWN_BY, LIVE = "mlflow.quorumlab.shown_by", "live/"
 """A run with this tag has shown the progress of a command, in the metrics with this prefix."""
 NEVER_COPIED = ("quorumlab.", WRITTEN, SHOWN_BY, NOTE, PARENT)
 MAX_TAG = 5_000
-"""Characters that every MLflow server accepts."""
+"""Characters that every version of MLflow's own server accepts. Azure ML accepts only 1,000."""
 EARLIER = "*From the description of earlier results:*"
 
 

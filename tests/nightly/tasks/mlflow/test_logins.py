@@ -4,6 +4,7 @@ import httpx
 import pytest
 from mlflow import MlflowClient
 
+from quorumlab.flows.services import mlflow_pages
 from tests.support.commands.inline import call
 from tests.support.commands.program import kill_everything
 from tests.support.commands.projects import write
@@ -68,3 +69,11 @@ def test_second_user_is_told_what_to_do_and_sees_each_point_once(address, monkey
         "speed-2",
     ]
     assert len(runs_of_bob(shared, "superseded")) == 3
+
+    # The links need the login too. The shared experiment is not on the first page of a search.
+    monkeypatch.setattr(mlflow_pages, "EXPERIMENTS_PER_PAGE", 1)
+    page = f"{address}/#/experiments/{shared.experiment_id}/runs"
+    printed = sweep("alice", "experiment.replicates=3")
+    assert [
+        line.split()[1].startswith(page) for line in printed.splitlines() if address in line
+    ] == [True, True], printed
