@@ -54,6 +54,38 @@ jobs:
           sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/
       - run: sudo make test-containers BASE_IMAGES=official
 
+  slurm: # its hosts are namespaces, which only root can make
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: "3.13"
+      - run: |
+          sudo apt-get update
+          sudo apt-get install --yes --no-install-recommends slurmctld slurmd slurm-client munge
+      - run: make setup-dev
+      - run: sudo .venv/bin/python -m pytest -m "nightly or not nightly" tests/{integration,nightly}/deployments/test_slurm*.py
+
+  newest: # releases above our upper bounds. A failure shows what a higher bound needs first.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: "3.13"
+      - run: make setup-dev
+      - run: >
+          .uv/bin/uv pip install --python .venv/bin/python --upgrade
+          great-expectations hydra-core mesa mlflow networkx numba optuna prefect "ray[default]" sqlmodel
+      - run: make test-all
+
   ranges: # both ends of the versions that pyproject.toml allows
     runs-on: ubuntu-24.04
     timeout-minutes: 90
