@@ -35,8 +35,8 @@ def install(source, name="simkit"):
     Path(f"../site-packages/{name}.py").write_text(f"{source}\ncalls = []\n")
 
 
-def sweep(order):
-    settings = ("experiment.replicates=1", "check_seed=false", "fresh=true")
+def sweep(order, *overrides):
+    settings = ("experiment.replicates=1", "check_seed=false", "fresh=true", *overrides)
     done = ran("-m", "--model", "m.py:run", f"parameters.x={order}", *settings)
     pairs = zip(map(int, order.split(",")), done.runs, strict=True)
     own = ("y", "calls", "imported")
@@ -69,6 +69,16 @@ def test_only_the_first_run_imports_a_library(statement):
     first, *later = (metrics["imported"] for metrics in sweep("0,1,2,3").values())
     assert first > 0
     assert later == [0, 0, 0]
+
+
+def test_library_of_a_reporter_is_imported_once_too():
+    install("VALUE = 1")
+    reporter = COUNTING.format(statement="import simkit").replace(
+        "run(x=0, seed=0)", "late(result)"
+    )
+    write({"m.py": "def run(x=0, seed=0): return {'y': x}", "measures.py": reporter})
+    results = sweep("0,1,2", "collect.reporters=measures.py")
+    assert [metrics["imported"] for metrics in results.values()] == [1, 0, 0]
 
 
 @pytest.mark.parametrize(
