@@ -36,6 +36,7 @@ from quorumlab.sim_core.methods.choice import method_of, questions_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -171,6 +172,8 @@ class _Dispatcher:
         self._adjustments: list[dict[str, Any]] = []
         self._queue, self._failures = QueueCounts(), Failures(session)
         self._shown_at, self._has_later_rounds = time.monotonic(), False
+        self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
+        """Whether only a round's results show if another round follows."""
         self._asked_before = plan.asked_before
         self._followers = Followers(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
@@ -201,7 +204,8 @@ class _Dispatcher:
             needs=self._needs,
             followers=followers,
         )
-        self._has_later_rounds, self._resumed_steps = steps_outside[1] > 0, resumed_steps
+        self._has_later_rounds = steps_outside[1] > 0 or self._has_open_end
+        self._resumed_steps = resumed_steps
         segments = session.config.ledger.segments_at_once
         with (
             LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
@@ -240,7 +244,7 @@ class _Dispatcher:
             in_flight=executor.max_in_flight,
             batch_runs=waiting.most_runs,
         )
-        context.unfinished.show(context.workload.activity())
+        context.unfinished.show(self._activity(context))
         try:
             while waiting or running or context.shared or context.returned or waiting.holds_runs:
                 waiting.take_back(
@@ -326,10 +330,13 @@ class _Dispatcher:
             History(session.ledger, session.experiment())
         )
 
+    def _activity(self, context: BatchContext) -> Activity:
+        return replace(context.workload.activity(), has_later_rounds=self._has_later_rounds)
+
     def _show_activity(self, context: BatchContext) -> None:
         if time.monotonic() - self._shown_at >= POLL_SECONDS:
             self._shown_at = time.monotonic()
-            activity = replace(context.workload.activity(), has_later_rounds=self._has_later_rounds)
+            activity = self._activity(context)
             context.unfinished.show(activity)
             self._orchestrator.show_activity(activity, len(context.errors))
 

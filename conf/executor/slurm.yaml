@@ -1,6 +1,8 @@
 # The command submits a SLURM job, and returns. The job uses worker processes if it has one node, and Ray if it has several.
 kind: slurm
 sbatch: "" # options of sbatch, such as: --nodes=2 --cpus-per-task=32 --time=4:00:00
+jobs: 0 # small jobs that join the job's Ray when SLURM starts them
+array_sbatch: "" # options of sbatch for each small job; empty: the same as above
 address: auto # auto: the job starts its own Ray, if it needs one
 min_nodes: null # if set, smaller networks run on the first node, without Ray
 nice: 0

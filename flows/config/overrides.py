@@ -35,6 +35,7 @@ from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.user_models.model_process.calling.loading import is_script, parts_of
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
+SBATCH_KEYS = ("executor.sbatch", "executor.array_sbatch")
 MAX_CHARACTERS = 20_000
 MAX_NESTING = 20
 """Maximum depth of brackets and keys. The schema needs five."""
@@ -137,7 +138,7 @@ def quote_options(override: str) -> str:
     executor.sbatch='--nodelist=a,b -c 4'
     """
     key, _, value = override.partition("=")
-    is_bare = key.lstrip("+") == "executor.sbatch" and value.lstrip().startswith("-")
+    is_bare = key.lstrip("+") in SBATCH_KEYS and value.lstrip().startswith("-")
     return f"{key}={quoted(value)}" if is_bare else override
 
 

@@ -105,10 +105,11 @@ def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
                 f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
             )
         refuse_untrusted(config, points)
-        if config.executor.sbatch:  # such options can write files and start programs
-            raise ConfigurationError(
-                "executor.sbatch: a form cannot set this. Put it into a study, or into QUORUMLAB_OVERRIDES "
-                "for the forms of models"
-            )
+        for key in ("sbatch", "array_sbatch"):  # such options can write files and start programs
+            if getattr(config.executor, key):
+                raise ConfigurationError(
+                    f"executor.{key}: a form cannot set this. Put it into a study, or into "
+                    "QUORUMLAB_OVERRIDES for the forms of models"
+                )
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
     return config

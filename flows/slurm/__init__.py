@@ -13,7 +13,8 @@ One job runs a whole experiment, with its own driver. With
 4. A minute before the time limit, SLURM sends a signal. The job stops its runs. It queues itself again,
    unless it has had the workspace and stored nothing in the whole allocation, or has been restarted 20
    times. `flows/cli/commands/job.py` decides that, and says why.
-5. Meanwhile `quorumlab status` on the login host prints how the job stands (`status.py`).
+5. With `executor.jobs`, the job also submits an array of small jobs, which join its Ray (`array.py`).
+6. Meanwhile `quorumlab status` on the login host prints how the job stands (`status.py`).
 
 A workspace belongs to one host at a time, because some file systems keep locks to each host. So
 the jobs of a workspace run one after another, and the login host and a job talk through plain files

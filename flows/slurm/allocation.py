@@ -1,6 +1,7 @@
 """Turn `executor=slurm` into an executor for the nodes of the present job.
 
-One node gets worker processes. Several nodes get a Ray cluster that lasts as long as the job:
+One node gets worker processes. Several nodes, or a job with an array of small jobs, get a Ray cluster
+that lasts as long as the job:
 
 1. One `srun` starts `node.py` on every node. The node of the driver becomes Ray's head.
 2. The head prints `READY` or `FAILED`, which the driver reads from the output of `srun`.
@@ -27,6 +28,8 @@ from quorumlab.sim_core.errors import ServiceUnavailable
 
 READY, FAILED = "the head is ready", "the head has failed"
 WAIT_SECONDS, STOP_SECONDS = 300.0, 20.0
+QUEUE_SECONDS = 86_400.0
+"""Time to wait for a small job, if a run does not fit on the driver's own nodes."""
 
 
 def cpus_of_this_node() -> int:
@@ -58,15 +61,17 @@ def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorCon
     n_nodes = int(os.environ["SLURM_JOB_NUM_NODES"])
     if not (asked.submits_job or asked.uses_other_machines) or asked.address != "auto":
         yield asked
-    elif n_nodes == 1 and asked.partitions == 1:
+    elif n_nodes == 1 and asked.partitions == 1 and not asked.jobs:
         n_cpus = min(cpus_of_this_node(), asked.num_cpus or sys.maxsize)
         yield asked.model_copy(update={"kind": "processes", "num_cpus": n_cpus})
     else:
-        wait = WAIT_SECONDS if asked.wait_seconds is None else asked.wait_seconds
+        changes: dict[str, object] = {"kind": "ray_cluster"}
+        if asked.wait_seconds is None:
+            changes["wait_seconds"] = QUEUE_SECONDS if asked.jobs else WAIT_SECONDS
+        if asked.jobs:  # small jobs can help only through Ray
+            changes["min_nodes"] = None
         with _ray(n_nodes, logs) as address:
-            yield asked.model_copy(
-                update={"kind": "ray_cluster", "address": address, "wait_seconds": wait}
-            )
+            yield asked.model_copy(update=changes | {"address": address})
 
 
 @contextmanager
@@ -91,7 +96,8 @@ def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
             lines = (line.strip() for line in nodes.stdout or ())
             if next((line for line in lines if line in (READY, FAILED)), FAILED) != READY:
                 raise ServiceUnavailable(
-                    f"Ray has not started in this job. Its logs are in {logs}. With --nodes=1, a job needs no Ray"
+                    f"Ray has not started in this job. Its logs are in {logs}. "
+                    "With --nodes=1 and without executor.jobs, a job needs no Ray"
                 )
             yield address
         finally:

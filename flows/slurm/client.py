@@ -6,7 +6,7 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from quorumlab.flows.services.processes import MARKER
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
@@ -42,18 +42,55 @@ def expect_slurm() -> None:
         )
 
 
-def sbatch(options: Sequence[str], script: str) -> str:
-    """Submit a script. Return the job's id, which is `NUMBER` or `NUMBER;CLUSTER`.
+def sbatch(options: Sequence[str], script: str, variables: Mapping[str, str] = {}) -> str:
+    """Submit a script with some more environment variables. Return the job's id, which is `NUMBER` or `NUMBER;CLUSTER`.
 
     Raises:
         UserError: SLURM refuses.
     """
-    done = _call("sbatch", "--parsable", *options, given=script)
+    done = _call("sbatch", "--parsable", *options, given=script, variables=variables)
     job = done.stdout.strip().rpartition("\n")[2]
     if not job[:1].isdigit():
         said = done.stderr.strip() or done.stdout.strip()
         raise UserError(f"SLURM has not taken the job. Check executor.sbatch.\n{said}")
     return job
+
+
+def try_sbatch(options: Sequence[str], script: str) -> None:
+    """Ask SLURM whether it would take an array, without submitting it.
+
+    Raises:
+        UserError: SLURM would refuse the array.
+    """
+    done = _call("sbatch", "--test-only", *options, given=script)
+    # The trial also fails while nodes are down, but a real submission would wait for them.
+    if done.returncode and "Required node not available" not in done.stderr:
+        raise UserError(
+            "SLURM would not take the small jobs. Check executor.jobs and executor.array_sbatch.\n"
+            + done.stderr.strip()
+        )
+
+
+def max_array_size(clusters: str | None) -> int | None:
+    """Return how many jobs an array may have, or None if SLURM does not say."""
+    if shutil.which("scontrol") is None:
+        return None
+    elsewhere = [f"--clusters={clusters}"] if clusters else []
+    config = _call("scontrol", *elsewhere, "show", "config").stdout
+    limits = re.findall(r"\b(?:MaxArraySize|max_array_tasks) *= *(\d+)", config)
+    return min(map(int, limits), default=None)
+
+
+def states_of_named(name: str, beside: str) -> list[str]:
+    """Return the state of each queued job with a name, on the cluster of the job `beside`.
+
+    Raises:
+        ServiceUnavailable: SLURM does not answer.
+    """
+    cluster = words_for(beside)[1:]
+    done = _call("squeue", "--noheader", "--all", "--array", "-o%T", f"--name={name}", *cluster)
+    _expect_success(done)
+    return done.stdout.splitlines()
 
 
 def words_for(job: str) -> list[str]:
@@ -130,6 +167,24 @@ def cancel(job: str) -> None:
     _expect_success(_call("scancel", *words_for(job)))
 
 
+def cancel_named(name: str) -> None:
+    """Cancel this user's jobs that have a name.
+
+    Raises:
+        ServiceUnavailable: SLURM refuses.
+    """
+    _expect_success(_call("scancel", "--quiet", f"--user={os.getuid()}", f"--name={name}"))
+
+
+def cancel_waiting(array: str) -> None:
+    """Cancel the jobs of an array that have not started.
+
+    Raises:
+        ServiceUnavailable: SLURM refuses.
+    """
+    _expect_success(_call("scancel", "--quiet", "--state=PENDING", array))
+
+
 def requeue(job: str) -> None:
     """End a job, and put it back into the queue.
 
@@ -139,7 +194,9 @@ def requeue(job: str) -> None:
     _expect_success(_call("scontrol", "requeue", job))
 
 
-def _call(*command: str, given: str = "") -> subprocess.CompletedProcess[str]:
+def _call(
+    *command: str, given: str = "", variables: Mapping[str, str] = {}
+) -> subprocess.CompletedProcess[str]:
     """Run a command of SLURM, without the variables that would mislead it or its job.
 
     A job inherits the environment of `sbatch`. It must not pass for a flow or a service of this host. Nor
@@ -154,7 +211,7 @@ def _call(*command: str, given: str = "") -> subprocess.CompletedProcess[str]:
         name: value
         for name, value in os.environ.items()
         if name in FOR_EVERY_COMMAND or not name.startswith(hidden)
-    }
+    } | dict(variables)
     return subprocess.run(  # noqa: S603
         command, input=given, env=environment, capture_output=True, text=True, check=False
     )

@@ -4,6 +4,7 @@ The login host cannot write the ledger while a job has it, but all hosts can rea
 single writer, and is replaced whole, so none needs a lock:
 
     study.json        the settings and points to run; written by the login host before it submits
+    arrays.json       the options of the small jobs, if there are any; written with study.json
     submission.json   SLURM's id of the job and its output files; written by the login host afterwards
     progress.json     how far the job has come, and its error; written by the job
 
@@ -75,7 +76,7 @@ class Job:
 
     @property
     def ray_logs(self) -> Path:
-        """The folder for the logs of a Ray that has failed."""
+        """The folder for the output of small jobs, and for the logs of a Ray that has failed."""
         return self.folder / "ray"
 
     @property
@@ -88,6 +89,12 @@ class Job:
         """What the job has last reported."""
         has_begun = (self.folder / "progress.json").exists()
         return JobProgress(**self._read("progress")) if has_begun else JobProgress()
+
+    @property
+    def arrays(self) -> list[list[str]]:
+        """The options of `sbatch` for each array of small jobs."""
+        has_arrays = (self.folder / "arrays.json").exists()
+        return list(self._read("arrays")["options"]) if has_arrays else []
 
     @property
     def name(self) -> str:
@@ -112,8 +119,15 @@ class Job:
         name = "submission" if isinstance(record, Submission) else "progress"
         write_whole(self.folder / f"{name}.json", msgspec.json.encode(record))
 
-    def store(self, config: ExperimentConfig, points: Sequence[Point]) -> None:
-        """Store the experiment that the job is to run."""
+    def store(
+        self,
+        config: ExperimentConfig,
+        points: Sequence[Point],
+        arrays: Sequence[Sequence[str]] = (),
+    ) -> None:
+        """Store the experiment that the job is to run, and the arrays that it is to submit."""
+        if arrays:
+            write_whole(self.folder / "arrays.json", json.dumps({"options": arrays}))
         write_whole(self.folder / "study.json", json.dumps(as_stored(config, points)))
 
     def study(self) -> tuple[ExperimentConfig, list[Point]]:
@@ -130,7 +144,7 @@ class Job:
         """Remove its records and Ray's logs. A file that a user has put beside them stays."""
         if self.ray_logs.exists():
             shutil.rmtree(self.ray_logs)
-        for name in ("submission", "progress", "study"):
+        for name in ("submission", "progress", "study", "arrays"):
             (self.folder / f"{name}.json").unlink(missing_ok=True)
         if not any(self.folder.iterdir()):
             self.folder.rmdir()

@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import threading
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -28,15 +29,31 @@ MARKER = "QUORUMLAB_RAY_NODE"
 class Node:
     """Starts Ray again if it ends, as it does when the head is out of reach for a minute."""
 
-    def __init__(self, address: str, head: str, logs: str) -> None:
-        self._address, self._name = address, os.environ["SLURMD_NODENAME"]
-        self._is_head, self._logs = self._name == head, Path(logs, self._name)
-        self._folder, self._stopping = Path(os.environ["RAY_TMPDIR"]), threading.Event()
+    def __init__(
+        self, address: str, logs: Path, *, is_head: bool = False, labels: Mapping[str, str] = {}
+    ) -> None:
+        """Start nothing yet. If Ray fails, its logs are copied to the folder `logs`."""
+        self._address = address
+        self._logs = logs
+        self._is_head = is_head
+        self._labels = labels
+        self._name = os.environ["SLURMD_NODENAME"]
+        self._folder = Path(os.environ["RAY_TMPDIR"])
+        self._stopping = threading.Event()
 
-    def serve(self) -> None:
-        """Return when the job ends, or Ray has failed to start several times in a row."""
-        signal.signal(signal.SIGTERM, lambda *_: self._stopping.set())
-        threading.Thread(target=self._await_end, daemon=True).start()
+    @property
+    def was_stopped(self) -> bool:
+        """Whether the node was told to end."""
+        return self._stopping.is_set()
+
+    def stop(self) -> None:
+        """Make `serve` return. Any thread or signal handler may call this."""
+        self._stopping.set()
+
+    def serve(self, until: Callable[[], object]) -> None:
+        """Run Ray until `until` returns, the job ends, or Ray fails to start several times in a row."""
+        signal.signal(signal.SIGTERM, lambda *_: self.stop())
+        threading.Thread(target=self._stop_after, args=[until], daemon=True).start()
         self._folder.mkdir(mode=0o700, exist_ok=True)
         n_failures = 0
         try:
@@ -53,9 +70,11 @@ class Node:
             if self._is_head:
                 print(FAILED, flush=True)
 
-    def _await_end(self) -> None:
-        os.read(0, 1)
-        self._stopping.set()
+    def _stop_after(self, wait: Callable[[], object]) -> None:
+        try:
+            wait()
+        finally:
+            self.stop()
 
     def _await_head(self) -> bool:
         host, _, port = self._address.rpartition(":")
@@ -99,6 +118,8 @@ class Node:
             *(of_head if self._is_head else [f"--address={self._address}"]),
             f"--num-cpus={cpus_of_this_node()}",  # Ray would count the whole machine
             *of_memory,
+            f"--temp-dir={self._folder / 'ray'}",  # or a node would use the path of the head
+            f"--labels={','.join(map('='.join, self._labels.items()))}",
             "--object-store-memory=200000000",
             *("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"),
         ]
@@ -122,5 +143,11 @@ def _kill_all(mark: str) -> None:
                 process.kill()
 
 
+def main(address: str, head: str, logs: str) -> None:
+    """Be a node until the input ends."""
+    name = os.environ["SLURMD_NODENAME"]
+    Node(address, Path(logs, name), is_head=name == head).serve(until=lambda: os.read(0, 1))
+
+
 if __name__ == "__main__":
-    Node(*sys.argv[1:]).serve()
+    main(*sys.argv[1:])

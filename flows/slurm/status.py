@@ -14,6 +14,7 @@ from rich.console import Console
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.array import describe_array
 from quorumlab.flows.slurm.jobs import Job, JobProgress, jobs_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
@@ -42,7 +43,8 @@ def describe(job: Job) -> str:
     else:
         words = f"is {state.lower()} on {place}"
     head = f"{job.name}: SLURM job {number} {words.removesuffix(' (None)')}"
-    return "; ".join(filter(None, [head, progress.text, progress.error]))
+    array = describe_array(job) if state == "RUNNING" else ""
+    return "; ".join(filter(None, [head, array, progress.text, progress.error]))
 
 
 def about_the_end(job: Job) -> list[str]:

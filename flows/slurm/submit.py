@@ -25,11 +25,13 @@ from contextvars import ContextVar
 from typing import Any
 
 from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.array import array_commands, array_script
 from quorumlab.flows.slurm.jobs import Job, Submission, active_jobs, as_stored
 from quorumlab.flows.slurm.memory import memory_options
+from quorumlab.flows.slurm.options import USUAL_OPTIONS, largest_run_mb, split_options
 from quorumlab.flows.slurm.status import about_the_end, describe
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
+from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.planner import POINT_MB, RUN_MB
 from quorumlab.sim_core.model_interface.capabilities import Preparation
@@ -40,18 +42,6 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.versions.store import version_of
 
-USUAL_OPTIONS = (
-    "--signal=B:USR1@60",
-    "--requeue",
-    "--no-kill",
-    "--open-mode=append",
-    "--export=ALL",
-)
-"""Warn of the time limit, and outlive a node. Keep the variables with which the study was checked, even
-if a profile sets SBATCH_EXPORT=NONE."""
-QUIET_OPTIONS = ("--quiet", "-Q")
-"""They are left out, because `sbatch` would not print the job's id."""
-REFUSED_OPTIONS = ("--wrap", "--array", "-a")
 FIRST_POLL_SECONDS, MAX_POLL_SECONDS = 2.0, 30.0
 KEEP_SECONDS = 15.0
 """Time after a report in which its caller can still load or judge the results."""
@@ -73,13 +63,16 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     config = config.model_copy(update={"workspace": open_workspace(config.workspace).folder})
     job, own = Job.new(config.workspace), FOR_THIS_JOB.get()
     options = _options(config, plan, job)
+    arrays = array_commands(config.executor, plan, job)
     if own is None:
         client.expect_slurm()
         queued = _queued(config, points, plan.name)
         if queued is not None:
             return queued
+    if arrays:
+        client.try_sbatch(arrays[0], array_script(job))
     Preparation.of(load_model(config.model)).prepare(plan.configs)
-    job.store(config, points)
+    job.store(config, points, arrays)
     try:
         number = client.sbatch(options, _script(job)) if own is None else os.environ["SLURM_JOB_ID"]
     except BaseException:
@@ -119,28 +112,27 @@ def _meaning(study: dict[str, Any], job: Job) -> dict[str, Any]:
 
 
 def command_for(config: ExperimentConfig, plan: Plan) -> str:
-    """Return what `submit` would do, as a shell command with the job's script."""
+    """Return what `submit` would do, as shell commands with the scripts of the job and its arrays."""
     job = Job.new(config.workspace)
-    return f"{shlex.join(['sbatch', *_options(config, plan, job)])} <<'END'\n{_script(job)}END"
+    parts = [_in_shell(_options(config, plan, job), _script(job))]
+    if arrays := array_commands(config.executor, plan, job):
+        parts.append("# When that job starts, it submits the small jobs:")
+        parts += [_in_shell(options, array_script(job)) for options in arrays]
+    return "\n\n".join(parts)
+
+
+def _in_shell(options: Sequence[str], script: str) -> str:
+    return f"{shlex.join(['sbatch', *options])} <<'END'\n{script}END"
 
 
 def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
     """Return the options of `sbatch`. The user's options come last, and so win."""
-    try:
-        given = shlex.split(config.executor.sbatch)
-    except ValueError as error:
-        raise ConfigurationError(
-            f"{error}. Write it as in a shell", key="executor.sbatch"
-        ) from error
-    for word in (word for word in given if word.startswith(REFUSED_OPTIONS)):
-        raise ConfigurationError(
-            f"one job runs the whole experiment. Leave out {word}", key="executor.sbatch"
-        )
+    given = split_options(config.executor.sbatch, "executor.sbatch")
     # The jobs of a workspace share one name, so that `singleton` lets them run one at a time.
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-d", "--dependency", nargs="?")
-    own, given = parser.parse_known_args([word for word in given if word not in QUIET_OPTIONS])
+    own, given = parser.parse_known_args(given)
     # `singleton` alone would miss the jobs that the user has named.
     earlier = (client.words_for(each.submission.id)[0] for each in active_jobs(job.workspace))
     after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), own.dependency])
@@ -149,14 +141,8 @@ def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
     if "?" in (own.dependency or ""):
         dependency = own.dependency
     results_mb = RUN_MB * (plan.n_in_all or len(plan.runs)) + POINT_MB * len(plan.labels)
-    memory = memory_options(given, _largest_run_mb(plan), results_mb)
+    memory = memory_options(given, largest_run_mb(plan.configs), results_mb)
     return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
-
-
-def _largest_run_mb(plan: Plan) -> int:
-    """Return the most memory that any point reserves for a run. The built-in model reserves none."""
-    resources = (getattr(point, "resources", None) for point in plan.configs)
-    return max((each.memory_mb or 0 for each in resources if each), default=0)
 
 
 def _script(job: Job) -> str:

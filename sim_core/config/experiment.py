@@ -303,6 +303,22 @@ class ExecutorConfig(Frozen):
     sbatch: str = ""
     """The options that `executor=slurm` passes to SLURM's `sbatch`, such as `--nodes=2
     --time=4:00:00`."""
+    jobs: int = Field(0, ge=0, le=100_000)
+    """The number of small jobs that `executor=slurm` submits as an array, in addition to the
+    driver's job. Each joins the driver's Ray cluster when SLURM starts it."""
+    array_sbatch: str = ""
+    """The options of `sbatch` for each small job, such as `--cpus-per-task=4 --time=1:00:00`. By
+    default, the small jobs get the options in `executor.sbatch`, on one node each."""
+
+    @model_validator(mode="after")
+    def _has_a_cluster_for_its_jobs(self) -> Self:
+        if self.array_sbatch and not self.jobs:
+            raise ValueError("array_sbatch is for small jobs. Give their number in executor.jobs")
+        if self.jobs and self.submits_job and self.address != "auto":
+            raise ValueError(
+                "small jobs join the job's own Ray cluster. Leave out executor.address"
+            )
+        return self
 
     @property
     def submits_job(self) -> bool:

@@ -39,6 +39,8 @@ class Executing:
     usual_seconds: float | None
     """How long the finished runs of the point have taken."""
     is_compiling: bool = False
+    process_id: int | None = None
+    """The ID of the worker's process on its own host."""
 
     @property
     def is_late(self) -> bool:

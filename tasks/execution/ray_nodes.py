@@ -10,6 +10,9 @@ from typing import Any
 from quorumlab.sim_core.errors import RayNodeDiffers
 from quorumlab.tasks.execution.ray_capacity import AUTOSCALED, Nodes, sizes_of
 
+TEMPORARY = "quorumlab/temporary"
+"""Label of a node that is meant to leave, such as a small job under SLURM."""
+
 
 class UsableNodes:
     """Leaves out nodes that differ from the driver's host, and warns of lost ones. Thread-safe."""
@@ -27,7 +30,7 @@ class UsableNodes:
         with self._lock:
             nodes = [node for node in self._every() if node["NodeID"] not in self._refused]
             for node in (n for n in nodes if n["NodeID"] in self._living and not n["Alive"]):
-                if not node.get("Labels", {}).get(AUTOSCALED):
+                if not any(map(node.get("Labels", {}).get, (AUTOSCALED, TEMPORARY))):
                     self._warn(
                         f"node {node['NodeManagerHostname']} has left the Ray cluster. {self._way_back()}"
                     )

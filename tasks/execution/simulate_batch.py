@@ -169,7 +169,7 @@ class _Work:
         self._place = f"{worker.node} (worker {worker.pid})"
         sent = self._segments.senders
         runs = [(self._specs[key], self.done[key].resumed_from_step) for key in sent]
-        self._context.workload.place(self._index, self._place, runs)
+        self._context.workload.place(self._index, self._place, runs, worker.pid)
 
     def _hear(self, heartbeat: Heartbeat) -> bool:
         """Take a worker's report, and return whether the worker may go on."""

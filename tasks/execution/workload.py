@@ -23,6 +23,7 @@ class _Worker:
     """The batch's runs that are not over, in order, each with the step at which it starts."""
     since: float
     """When it was done with its previous run."""
+    process_id: int | None
     heartbeat: Heartbeat | None = None
 
     @property
@@ -56,10 +57,17 @@ class Workload:
         self._workers: dict[int, _Worker] = {}
         """By the index of the batch."""
 
-    def place(self, batch: int, place: str, runs: Sequence[tuple[RunSpec, int]]) -> None:
+    def place(
+        self,
+        batch: int,
+        place: str,
+        runs: Sequence[tuple[RunSpec, int]],
+        process_id: int | None = None,
+    ) -> None:
         """Note that a worker has begun a batch. Each run comes with the step at which it starts."""
         with self._lock:
-            self._workers[batch] = _Worker(place, {r[0].run_key: r for r in runs}, self._clock())
+            by_key = {run[0].run_key: run for run in runs}
+            self._workers[batch] = _Worker(place, by_key, self._clock(), process_id)
 
     def hear(self, batch: int, heartbeat: Heartbeat) -> None:
         """Note what a worker has reported."""
@@ -98,7 +106,14 @@ class Workload:
                 (spec, first), seconds = worker.runs[keys[0]], self._clock() - worker.since
                 of_all = usual[spec.point] * len(keys) if spec.point in usual else None
                 run = Executing(
-                    keys, worker.place, seconds, step, spec.steps, of_all, worker.is_compiling
+                    keys,
+                    worker.place,
+                    seconds,
+                    step,
+                    spec.steps,
+                    of_all,
+                    worker.is_compiling,
+                    worker.process_id,
                 )
                 found.append((spec.point, first, run))
                 waiting[spec.point] -= len(keys)

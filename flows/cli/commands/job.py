@@ -23,6 +23,7 @@ from quorumlab.flows.launch import launch_study
 from quorumlab.flows.services.processes import read_services
 from quorumlab.flows.slurm import client
 from quorumlab.flows.slurm.allocation import executor_on_nodes, memory_of_the_job
+from quorumlab.flows.slurm.array import submitted_array
 from quorumlab.flows.slurm.jobs import Job
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig
@@ -166,6 +167,7 @@ def _run(job: Job, reporter: _Reporter) -> None:
             open_engine(workspace.database, config.ledger).dispose()
             stack.enter_context(offering_snapshot(workspace.database, reporter.warn))
         executor = stack.enter_context(executor_on_nodes(config.executor, job.ray_logs))
+        stack.enter_context(submitted_array(job, executor.address, reporter.warn))
         changes = {"executor": executor, **_without_shared_files(config, reporter)}
         # The workers of Ray and other jobs would count as programs that are in the way.
         changes["alerts"] = config.alerts.model_copy(update={"cpu_percent": 100.0})

@@ -72,6 +72,8 @@ def test_advice_for_submitit_gives_a_script_in_which_text_stays_text(tmp_path):
     [
         ("experiment.replicats=1", "experiment.replicates"),
         ("executor.sbatch=--array=1-9", "Leave out --array"),
+        ("executor.sbatch=-a1-9", "executor.jobs=N"),
+        ("executor.array_sbatch=--time=5", "Give their number in executor.jobs"),
         ("executor.sbatch=--comment=it's", "as in a shell"),
         ("executor.sbatch=--nodelist=a,b", "executor=auto"),
     ],

@@ -170,11 +170,13 @@ def test_scheduled_runs_that_no_worker_could_start_in_time_are_skipped(client):
     assert {client.read_flow_run(run).state_name for run in kept} == {"Late"}
 
 
-def test_form_cannot_pass_options_to_sbatch(tmp_path, monkeypatch):
+@pytest.mark.parametrize("key", ["sbatch", "array_sbatch"])
+def test_form_cannot_pass_options_to_sbatch(key, tmp_path, monkeypatch):
     monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path))
     config, points = compose_experiment([*SMALL, f"workspace={tmp_path}"])
-    asked = config.executor.model_copy(update={"kind": "slurm", "sbatch": "--output=elsewhere"})
+    changes = {"kind": "slurm", "jobs": 1, key: "--output=elsewhere"}
+    asked = config.executor.model_copy(update=changes)
     with patch("quorumlab.flows.deployed.prefect_flow.FlowRunContext") as context:
         context.get().flow_run.deployment_id = "of a form"
-        with pytest.raises(ConfigurationError, match="sbatch: a form cannot set this"):
+        with pytest.raises(ConfigurationError, match=f"{key}: a form cannot set this"):
             experiment.fn(config.model_copy(update={"executor": asked}), points)

@@ -32,6 +32,7 @@ SlurmdParameters=config_overrides
 SchedulerParameters=sched_interval=2
 MessageTimeout=30
 MinJobAge=2
+MaxArraySize=4
 MailProg=/bin/true
 NodeName={",".join(NODES)} CPUs=4 RealMemory=8000
 PartitionName=all Nodes=ALL Default=YES
@@ -60,6 +61,10 @@ class Slurm(Hosts):
 
     def wait_until_forgotten(self, job):
         wait_until(lambda: str(job) not in self.login("squeue -h -t all -o %i").split())
+
+    def queue(self):
+        """Return the state of each job in the queue. Each job of an array has an id such as `2_0`."""
+        return dict(map(str.split, self.login("squeue -h --array -o '%i %T'").splitlines()))
 
     def output(self, job):
         file = self.project / f"slurm-{job}.out"

@@ -1,0 +1,162 @@
+"""Add an array of small jobs to the Ray cluster of an experiment's job.
+
+Many sites start small jobs much sooner than one large job. With
+
+    quorumlab run +study=big executor=slurm executor.jobs=50 executor.sbatch="-c4 --time=1:00:00"
+
+1. The login host works out the array's options, lets SLURM check them, and stores them with the job.
+2. The driver's job starts Ray's head, and then submits the array. So no small job holds CPUs while the
+   driver is still in the queue, and the array inherits the head's address and token as environment variables.
+3. Each small job becomes a node of the cluster when SLURM starts it (`array_job.py`). To the driver, this is
+   a node that comes and goes. There are no shards, and no results to merge.
+4. The driver cancels the array when its own allocation ends. Its next allocation submits a new array.
+
+All small jobs of an experiment's job share one name, by which they are counted and cancelled. So it does
+not matter that a site's `MaxArraySize` may spread them over several arrays.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import shlex
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+
+from quorumlab.flows.slurm import client
+from quorumlab.flows.slurm.jobs import Job
+from quorumlab.flows.slurm.memory import memory_options
+from quorumlab.flows.slurm.options import USUAL_OPTIONS, largest_run_mb, split_options
+from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
+from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.system.folders.project import project_folder
+
+ONLY_FOR_THE_DRIVER = (
+    "-d --dependency",
+    "-b --begin",
+    "-H --hold",
+    "-W --wait",
+    "-N --nodes",
+    "-J --job-name",
+    "-o --output",
+    "-e --error",
+    "-D --chdir",
+)
+"""Options in `executor.sbatch` that the array does not inherit."""
+
+
+def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[str]]:
+    """Return the options of `sbatch` for each array. Without `executor.jobs`, there is none.
+
+    Raises:
+        ConfigurationError: the options cannot be used, or the site allows no arrays.
+    """
+    if not executor.jobs:
+        return []
+    if executor.array_sbatch:
+        given = split_options(executor.array_sbatch, "executor.array_sbatch")
+    else:
+        given = _inherited(split_options(executor.sbatch, "executor.sbatch"))
+    options = [
+        *USUAL_OPTIONS,
+        f"--chdir={job.ray_logs}",
+        "--output=job-%A_%a.out",
+        *memory_options(given, largest_run_mb(plan.configs)),
+        *given,
+        # These come last, because a small job cannot work without them.
+        *("--nodes=1", "--export=ALL", f"--job-name={name_of_array(job)}"),
+    ]
+    sizes = array_sizes(executor.jobs, client.max_array_size(_clusters(given)))
+    return [[*options, f"--array=0-{size - 1}"] for size in sizes]
+
+
+def array_sizes(n_jobs: int, limit: int | None) -> list[int]:
+    """Spread jobs over as few arrays as a site's limit allows.
+
+    >>> array_sizes(10, limit=4)
+    [4, 4, 2]
+
+    Raises:
+        ConfigurationError: the limit is 0.
+    """
+    if limit == 0:
+        raise ConfigurationError(
+            "this cluster allows no job arrays. Leave it out, and ask for more CPUs or nodes in "
+            "executor.sbatch",
+            key="executor.jobs",
+        )
+    size = limit or n_jobs
+    return [min(size, n_jobs - first) for first in range(0, n_jobs, size)]
+
+
+def _inherited(options: Sequence[str]) -> list[str]:
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    for names in ONLY_FOR_THE_DRIVER:
+        parser.add_argument(*names.split(), nargs="?")
+    return parser.parse_known_args(options)[1]
+
+
+def _clusters(options: Sequence[str]) -> str | None:
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("-M", "--clusters", nargs="?")
+    return parser.parse_known_args(options)[0].clusters or os.environ.get("SBATCH_CLUSTERS")
+
+
+def name_of_array(job: Job) -> str:
+    """Return the name that all small jobs of a job have in SLURM."""
+    return f"quorumlab-array-{job.folder.name}"
+
+
+def array_script(job: Job) -> str:
+    """Return the script of a small job."""
+    command = [sys.executable, "-P", "-m", "quorumlab.flows.slurm.array_job", str(job.folder)]
+    folder = shlex.quote(str(project_folder()))
+    return f"#!/bin/sh\ncd {folder} || exit\nexec {shlex.join(command)}\n"
+
+
+@contextmanager
+def submitted_array(job: Job, address: str, warn: Callable[[str], None]) -> Iterator[None]:
+    """Keep a job's array in the queue during the block. Its jobs join the head at `address`.
+
+    If SLURM refuses the array, the driver's job warns and continues with its own CPUs.
+    """
+    commands = job.arrays
+    if not commands:
+        yield
+        return
+    # After a kill, the file would still say that no run is waiting, and the small jobs would leave.
+    ActivityFiles(job.workspace).write(job.name, None)
+    job.ray_logs.mkdir(exist_ok=True)
+    _cancel(job, warn)  # an earlier allocation may have been killed before it could do so
+    try:
+        try:
+            for options in commands:
+                client.sbatch(options, array_script(job), {"RAY_ADDRESS": address})
+        except UserError as error:
+            warn(f"the experiment continues with fewer small jobs than executor.jobs: {error}")
+        yield
+    finally:
+        _cancel(job, warn)
+
+
+def _cancel(job: Job, warn: Callable[[str], None]) -> None:
+    try:
+        client.cancel_named(name_of_array(job))
+    except ServiceUnavailable as error:
+        warn(f"{error}. The small jobs will end when they find the driver gone")
+
+
+def describe_array(job: Job) -> str:
+    """Return how many of a job's small jobs are working and waiting. Empty if it has no array."""
+    if not job.arrays:
+        return ""
+    try:
+        states = Counter(client.states_of_named(name_of_array(job), beside=job.submission.id))
+    except ServiceUnavailable as error:
+        return f"small jobs: unknown ({error})"
+    n_waiting = states["PENDING"] + states["CONFIGURING"] + states["SUSPENDED"]
+    return f"small jobs: {states['RUNNING']:,} working, {n_waiting:,} waiting"

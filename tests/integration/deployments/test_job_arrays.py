@@ -1,0 +1,105 @@
+"""The options of small jobs, and when such a job leaves. The nightly tests run them under SLURM."""
+
+import shlex
+import socket
+
+import pytest
+
+from quorumlab.flows.slurm.array_job import HeadWatch, WorkWatch
+from quorumlab.sim_core.runs.activity import Activity, Executing
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+
+STUDY = ("run", "--model", "model.py:simulate", "executor=slurm", "--dry-run")
+MINE = 4711
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    """Return a function that sets what `scontrol show config` prints."""
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"), prepend=":")
+    write({"model.py": "def simulate(seed=0): return {'x': seed}"})
+
+    def configure(settings):
+        program = tmp_path / "bin/scontrol"
+        program.write_text(f"#!/bin/sh\necho '{settings}'\n")
+        program.chmod(0o700)
+
+    return configure
+
+
+def commands_of(*words):
+    done = call(*STUDY, *words)
+    assert done.code == 0, done.err
+    lines = done.out.splitlines()
+    return [shlex.split(line) for line in lines if line.startswith("sbatch ")], done.out
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ("MaxArraySize = 1001", ["0-9"]),
+        ("MaxArraySize = 4", ["0-3", "0-3", "0-1"]),
+        ("MaxArraySize = 1001\nSchedulerParameters = bf_continue,max_array_tasks=5", ["0-4"] * 2),
+    ],
+)
+def test_no_array_exceeds_the_limit_of_the_site(site, settings, expected):
+    site(settings)
+    (driver, *arrays), shown = commands_of("executor.jobs=10")
+    assert not any(word.startswith("--array") for word in driver)
+    assert [array[-2] for array in arrays] == [f"--array={indices}" for indices in expected]
+    assert shown.count("slurm.array_job") == len(expected)
+
+
+def test_site_without_arrays_is_refused_with_advice_that_works(site):
+    site("MaxArraySize = 0")
+    done = call(*STUDY, "executor.jobs=10")
+    assert (done.code, "allows no job arrays" in done.err) == (2, True), done.err
+    assert len(commands_of("executor.sbatch=--nodes=2")[0]) == 1
+
+
+def test_small_jobs_inherit_what_is_not_about_the_driver_unless_they_have_options(site):
+    site("MaxArraySize = 1001")
+    options = "executor.sbatch=-A lab -N2 --hold -o mine.log --dependency=afterok:7 --time=60"
+    (_, array), _ = commands_of("executor.jobs=2", options)
+    assert " -A lab --time=60 --nodes=1 " in shlex.join(array)
+    assert not {"-N2", "--hold", "mine.log", "--dependency=afterok:7"} & set(array)
+    (driver, array), _ = commands_of("executor.jobs=2", options, "executor.array_sbatch=-p a,b")
+    assert ("a,b" in array, "lab" in array, "a,b" in driver) == (True, False, False)
+
+
+def activity(n_waiting=0, process_id=1, *, has_later_rounds=False):
+    run = Executing(("key",), "node", 1.0, 0, 1, None, process_id=process_id)
+    return Activity(0.0, (run,), n_waiting, None, has_later_rounds)
+
+
+@pytest.mark.parametrize(
+    ("activities", "stays"),
+    [
+        pytest.param([None, None], True, id="before the first round"),
+        pytest.param([activity(5), activity(1)], True, id="a run waits"),
+        pytest.param([activity(5), activity(process_id=MINE)], True, id="it has the last run"),
+        pytest.param([activity(5), activity()], False, id="another job has the last run"),
+        pytest.param([activity(has_later_rounds=True)] * 2, True, id="the end of a round"),
+        pytest.param([activity(has_later_rounds=True), None], True, id="between rounds"),
+        pytest.param([activity(5), None], False, id="the driver writes the report"),
+    ],
+)
+def test_job_stays_only_while_work_may_come(activities, stays):
+    now = [0.0]
+    watch = WorkWatch(lambda: now[0])
+    assert watch.is_needed(activities[0], {MINE})
+    now[0] += 2
+    assert watch.is_needed(activities[1], {MINE}), "the file may lag behind"
+    now[0] += 60
+    assert watch.is_needed(activities[1], {MINE}) == stays
+
+
+def test_head_is_gone_when_its_port_is_closed():
+    with socket.create_server(("127.0.0.1", 0)) as head:
+        watch = HeadWatch(f"127.0.0.1:{head.getsockname()[1]}")
+        assert watch.is_alive()
+    assert not watch.is_alive()
