@@ -107,7 +107,10 @@ def best_threshold(files: Sequence[tuple[Floats, Sequence[Window]]]) -> tuple[fl
     >>> best_threshold([(np.where(np.arange(20) == 10, 2.0, 0.0), [(10, 14)])])
     (2.0, 1.0)
     """
-    scores, worths, numbers, n_windows = [], [], [], 0
+    scores = []
+    worths = []
+    numbers = []
+    n_windows = 0
     for score, windows in files:
         start = probation(len(score))
         worth, window = row_worth(len(score), windows)
@@ -121,7 +124,8 @@ def best_threshold(files: Sequence[tuple[Floats, Sequence[Window]]]) -> tuple[fl
     for k in range(n_windows):
         total += np.maximum.accumulate(np.where(number == k, worth, -1.0))
     reached = np.append(score[1:] != score[:-1], True)  # all rows of a tie are detected together
-    total, threshold = total[reached], score[reached]
+    total = total[reached]
+    threshold = score[reached]
     best = int(total.argmax())
     if total[best] <= -n_windows:
         return np.inf, float(-n_windows)
@@ -134,5 +138,6 @@ def normalised(raw: float, n_windows: int) -> float:
     >>> normalised(-5.0, 5), normalised(5.0, 5)
     (0.0, 100.0)
     """
-    null, perfect = -float(n_windows), float(n_windows)
+    null = -float(n_windows)
+    perfect = float(n_windows)
     return 100 * (raw - null) / (perfect - null)

@@ -92,7 +92,8 @@ def outside_fences(text: str, change: Callable[[str], str]) -> str:
     ```
     A
     """
-    done, start = "", 0
+    done = ""
+    start = 0
     for block in _FENCED.finditer(text):
         done += change(text[start : block.start()]) + block[0]
         start = block.end()

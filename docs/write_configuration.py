@@ -54,7 +54,8 @@ Schema = dict[str, Any]
 def generated() -> str:
     """Return the generated part of the page."""
     schema = NetworkExperiment.model_json_schema()
-    results, rest = [], []
+    results = []
+    rest = []
     fields = schema["properties"]
     del fields["model"]  # each model's schema knows only its own name
     topics: dict[str, dict[str, Schema]] = {}
@@ -143,7 +144,8 @@ def merged_rows(members: dict[str, list[Row]]) -> tuple[list[Row], dict[str, lis
     for kind, rows in members.items():
         for row in rows:
             found.setdefault((row.key, row.meaning), {})[kind] = row
-    merged, others = [], dict[str, list[str]]()
+    merged = []
+    others = dict[str, list[str]]()
     n_with_keys = sum(map(bool, members.values()))
     for by_kind in sorted(found.values(), key=len, reverse=True):
         defaults = [row.default for row in by_kind.values()]

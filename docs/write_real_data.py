@@ -82,7 +82,8 @@ def generated() -> str:
 
 def auroc_table() -> str:
     """Return the AUROC of each detector in both studies."""
-    nsl_kdd, smtp = study_aurocs("nsl_kdd_detectors"), study_aurocs("smtp_detectors")
+    nsl_kdd = study_aurocs("nsl_kdd_detectors")
+    smtp = study_aurocs("smtp_detectors")
     rows = [f"| {name} | {plus_minus(nsl_kdd[name])} | {plus_minus(smtp[name])} |" for name in smtp]
     return "\n".join(["| Detector | AUROC on KDDTest+ | AUROC on smtp |", "|---|---|---|", *rows])
 

@@ -105,7 +105,8 @@ def cleaning_afterwards(config: ExperimentConfig, console: Console) -> Iterator[
         yield
     except RunFailed as error:
         failure = error
-    report, every = config.workspace.expanduser().absolute() / REPORT, config.retention.every_hours
+    report = config.workspace.expanduser().absolute() / REPORT
+    every = config.retention.every_hours
     age = time.time() - report.stat().st_mtime if report.exists() else math.inf
     if every is not None and abs(age) >= every * HOUR:
         try:
@@ -146,7 +147,8 @@ def print_note(console: Console, text: str) -> None:
 def _warn_of_size(
     workspace: Workspace, ledger: Ledger, retention: RetentionConfig, console: Console
 ) -> None:
-    size, limit = bytes_below(workspace.folder) / MEGABYTE, retention.max_workspace_mb
+    size = bytes_below(workspace.folder) / MEGABYTE
+    limit = retention.max_workspace_mb
     if limit is None or size <= limit:
         return
     oldest = ", ".join(experiment.name for experiment in ledger.experiments()[:-4:-1])
@@ -199,7 +201,8 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str],
     found = [
         a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
     ]
-    files, attempts = RunFiles(workspace.folder), [(a.run_key, a.attempt) for a in found]
+    files = RunFiles(workspace.folder)
+    attempts = [(a.run_key, a.attempt) for a in found]
     folders = files.folders_of(attempts)
 
     def delete() -> None:
@@ -237,7 +240,8 @@ def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
 
 def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
     """Return the copies of projects and the unfinished outputs that killed commands have left."""
-    record, copies = DeliveryRecord(workspace.folder), abandoned()
+    record = DeliveryRecord(workspace.folder)
+    copies = abandoned()
     is_idle = not any(is_at_work(ledger.engine, each.name) for each in ledger.experiments())
     parts = RunFiles(workspace.folder).unfinished() if is_idle else []
     outputs = record.temporary_files()
@@ -299,7 +303,8 @@ def database_removals(ledger: Ledger) -> list[Removal]:
 
     Free space needs a rewrite, which would make running experiments wait.
     """
-    size, engine = size_of(ledger.engine), ledger.engine
+    size = size_of(ledger.engine)
+    engine = ledger.engine
     found = []
     is_idle = not any(is_at_work(engine, each.name) for each in ledger.experiments())
     if is_idle and size.free > max(MEGABYTE, size.database / 4):
@@ -311,7 +316,8 @@ def database_removals(ledger: Ledger) -> list[Removal]:
 
 def unfinished_files(workspace: Workspace) -> list[Path]:
     """Return temporary files that are too old to be in use."""
-    tops, found = {workspace.folder, *_result_folders(workspace)}, list[Path]()
+    tops = {workspace.folder, *_result_folders(workspace)}
+    found = list[Path]()
     for inner, _, names in os.walk(workspace.folder):
         # Further down, a file with a name from an earlier release may be the output of a model.
         start = "" if Path(inner) in tops else f"{inner}/"

@@ -67,7 +67,8 @@ class Output(io.FileIO):
             while (written := super().write(content)) is None:  # a full pipe that does not block
                 select.select([], [self], [])
         except OSError as error:
-            was_complete, self._is_complete = self._is_complete, False
+            was_complete = self._is_complete
+            self._is_complete = False
             if was_complete and error.errno != errno.EPIPE and self.fileno() == 1:
                 # A progress display leads `sys.stderr` into the stream that is being written.
                 with suppress(OSError):  # both are gone

@@ -97,7 +97,8 @@ def run_named(
     listener: ProgressListener | None = None,
 ) -> Outcome:
     """Do what `run_experiment` does, for an experiment that has its plan and its name."""
-    config, stages = named.config, orchestrator or Orchestrator()
+    config = named.config
+    stages = orchestrator or Orchestrator()
     plan = stages.run(plan_experiment, config, named.points, named.first)
     may_start_over = named.use is None or named.use.way == Way.START_OVER
     kept = rename_if_outdated(config, plan) if may_start_over else None
@@ -226,7 +227,8 @@ def expect_finished(outcome: Outcome) -> Outcome:
 
 
 def _why_unfinished(outcome: Outcome) -> str:
-    counts, records = outcome.counts, outcome.results.records
+    counts = outcome.counts
+    records = outcome.results.records
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
     is_damaged = any(is_damage(r.state, r.error) for r in records)
     advice = f"To {'restore a quarantined' if is_damaged else 'repeat a failed'} run: quorumlab replay RUN"

@@ -61,7 +61,8 @@ def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str
     Raises:
         UserError: there is no such experiment, or a command is running the extension.
     """
-    now, earlier = find_experiment(ledger, name), earlier_experiment(ledger, name)
+    now = find_experiment(ledger, name)
+    earlier = earlier_experiment(ledger, name)
     sizes = _earlier_sizes(earlier, now) if earlier and now.state != State.FINISHED else {}
     if not sizes or any(keys.get(key) != size for key, size in sizes.items()):
         return {}

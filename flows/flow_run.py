@@ -71,7 +71,8 @@ class PrefectOrchestrator(Orchestrator):
         self, workspace: Path | None = None, listener: ProgressListener | None = None
     ) -> None:
         """With the experiment's `workspace`, the answer has links to MLflow."""
-        self._workspace, self._listener = workspace, listener or ProgressListener()
+        self._workspace = workspace
+        self._listener = listener or ProgressListener()
         self._progress: ProgressArtifact | None = None
 
     @property
@@ -195,7 +196,8 @@ def attending() -> Iterator[None]:
 
 def run_in_flow(work: FlowWork) -> None:
     """Do the work as that of the current flow run."""
-    config, listener = work.config, work.listener
+    config = work.config
+    listener = work.listener
     prepare_environment(config.workspace)
     mark_flow_run(open_workspace(config.workspace).folder, work.name)
     stages = PrefectOrchestrator(config.workspace, listener)
@@ -246,7 +248,8 @@ def _run_as_flow(work: FlowWork) -> None:
     except httpx.HTTPError as error:
         UNDELIVERABLE.set()
         if not work.has_begun or isinstance(work.error, httpx.HTTPError):
-            place, reason = get_current_settings().api.url, shortened(str(error), 400)
+            place = get_current_settings().api.url
+            reason = shortened(str(error), 400)
             raise PrefectUnreachable(place=place, reason=reason) from error
         work.listener.warn(str(PrefectLost()))
         if work.error is not None:

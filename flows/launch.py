@@ -121,7 +121,8 @@ def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
 
 def _has_all_results(named: NamedPlan) -> bool:
     """Return whether nothing is left to simulate. The model is not needed then."""
-    use, plan = named.use, named.plan
+    use = named.use
+    plan = named.plan
     if use is None or use.existing is None or use.way != Way.SAME:
         return False
     if use.existing.state not in ENDED and method_of(named.config).traits.is_adaptive:

@@ -49,7 +49,8 @@ def restore_lost_tables(session: Session) -> None:
 
 def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
     """Return the results of an experiment that have lost a table, by point and replicate."""
-    files, rows = RunFiles(ledger.workspace), each_run(ledger, name, may_have_detail(TABLES))
+    files = RunFiles(ledger.workspace)
+    rows = each_run(ledger, name, may_have_detail(TABLES))
     lost = [row for row in rows if descriptions(row.details) and _lost(files, row)]
     return sorted(lost, key=lambda row: (row.point, row.replicate))
 
@@ -62,7 +63,8 @@ def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
     if spec is None:
         raise UserError("the code that simulates it has changed")
     (last,) = deque(simulate(replace(spec, max_seconds=math.inf)), maxlen=1)
-    names, folder = _lost(files, row), files.of(row.run_key, row.horizon, row.attempt)
+    names = _lost(files, row)
+    folder = files.of(row.run_key, row.horizon, row.attempt)
     if others := set(names).intersection(differing_tables(row.details, last.details)):
         raise UserError(f"its repetition gives other cells in {listed(sorted(others))}")
     for name in names:

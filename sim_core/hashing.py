@@ -91,7 +91,8 @@ def sha256_of_streams(*streams: BinaryIO, n_bytes: int | None = None) -> str:
     >>> sha256_of_streams(BytesIO(b"a"), BytesIO(b"bcd"), n_bytes=3)[:8]  # FIPS 180-2: "abc"
     'ba7816bf'
     """
-    digest, left = hashlib.sha256(), sys.maxsize if n_bytes is None else n_bytes
+    digest = hashlib.sha256()
+    left = sys.maxsize if n_bytes is None else n_bytes
     for stream in streams:
         while left > 0 and (chunk := stream.read(min(left, CHUNK_BYTES))):
             digest.update(chunk)

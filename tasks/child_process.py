@@ -67,7 +67,8 @@ class ChildProcess:
             variables = dict(os.environ if environment is None else environment)
             self._process = _start(module, arguments, variables, files, is_small=is_small)
             on_failure.pop_all()
-        self.pid, self._ended = self._process.pid, threading.Event()
+        self.pid = self._process.pid
+        self._ended = threading.Event()
         threading.Thread(target=self._watch, args=[on_line], name=module, daemon=True).start()
 
     @property

@@ -19,6 +19,7 @@ def compare_points(session: Session, outcome: Outcome, search: object = None) ->
     del search
     with session.stage("compare", "analysing the results"):
         experiment = session.experiment()  # another command may have changed it since it was read
-        experiment.state, experiment.points = outcome.state, outcome.results.point_descriptions
+        experiment.state = outcome.state
+        experiment.points = outcome.results.point_descriptions
         so_far = History(session.ledger, experiment, outcome.results)
         return replace(outcome, conclusion=findings_of(method_of(session.config), so_far))

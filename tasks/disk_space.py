@@ -26,7 +26,8 @@ from quorumlab.sim_core.runs.planned_runs import PlannedRuns
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
 
-MOST_POINTS, ENOUGH_SECONDS = 12, 0.5
+MOST_POINTS = 12
+ENOUGH_SECONDS = 0.5
 """The first and the last point are tried. If the user asks for more steps, so are others within this time."""
 MOST_SECONDS = 30.0
 """A point that takes longer is left out of the estimate."""
@@ -48,7 +49,8 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
         round(len(runs) * fmean(of_points, weights))
         for of_points in zip(*((s.kept, s.whole, s.least) for s in sizes.values()), strict=True)
     )
-    first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
+    first = next(iter(sizes.values()))
+    place = config.workspace.expanduser().absolute()
     free = free_bytes(config)
     copies = 1 + _n_checkpoints(config, runs[0].spec)
     also = " with their checkpoints" if copies > 1 else ""
@@ -96,7 +98,9 @@ def _n_checkpoints(config: ExperimentConfig, spec: RunSpec) -> int:
 
 
 def _sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:
-    every, began, found = list(points), time.monotonic(), dict[int, TableSizes]()
+    every = list(points)
+    began = time.monotonic()
+    found = dict[int, TableSizes]()
     spread = every[:: max(1, len(every) // MOST_POINTS)]
     for number, point in enumerate(dict.fromkeys([*every[-1:], *spread])):
         is_chosen = any(each.is_chosen for each in found.values())
@@ -104,10 +108,8 @@ def _sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:
         if (number > 1 and (is_late or not is_chosen)) or (is_late and not is_chosen):
             break
         spec = points[point].resolved()
-        model, poll = (
-            Recording.of(spec.model),
-            partial(_expect_time, time.monotonic() + min(spec.max_seconds, MOST_SECONDS)),
-        )
+        model = Recording.of(spec.model)
+        poll = partial(_expect_time, time.monotonic() + min(spec.max_seconds, MOST_SECONDS))
         if model.may_have_tables(spec.config) and (sizes := model.table_sizes(spec.config, poll)):
             found[point] = sizes
     return found

@@ -140,8 +140,10 @@ def _forget_the_command(keep: set[int]) -> None:
     for number in (signal.SIGINT, *STOP_SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.SIG_DFL)
-    sys.stdout, sys.stderr = sys.__stdout__, sys.__stderr__
-    sys.unraisablehook, threading.excepthook = sys.__unraisablehook__, threading.__excepthook__
+    sys.stdout = sys.__stdout__
+    sys.stderr = sys.__stderr__
+    sys.unraisablehook = sys.__unraisablehook__
+    threading.excepthook = threading.__excepthook__
     # These are the defaults of Python, which the driver may have changed.
     sys.setswitchinterval(0.005)
     gc.set_threshold(700, 10, 10)

@@ -49,7 +49,8 @@ def name_plan(
         UserError: the workspace cannot be used, or the name is that of another experiment.
     """
     if name is not None:
-        config, plan = with_name(config, name), replace(plan, name=name)
+        config = with_name(config, name)
+        plan = replace(plan, name=name)
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return NamedPlan(config, points, plan)
     with opened(config.workspace) as (_, ledger):

@@ -51,7 +51,8 @@ def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
     """Return an experiment with the settings that its model needs today, if an older release stored it."""
-    model, stored = Preparation.of(load_model(config.model)), config.model_dump(mode="json")
+    model = Preparation.of(load_model(config.model))
+    stored = config.model_dump(mode="json")
     with planning_cache(config.workspace):
         if (base := model.renewed(stored)) == stored:
             return config, points

@@ -41,7 +41,8 @@ class PreparedPool:
 
     def __init__(self, prepare: Callable[[], object], most: int = 1) -> None:
         """Start nothing yet. There will be at most one helper for each processor."""
-        self._prepare, self._most = prepare, most
+        self._prepare = prepare
+        self._most = most
         self._free = queue.SimpleQueue[ChildProcess | None]()
         """None stands for a helper that has ended."""
         self.n_started = 0
@@ -73,7 +74,8 @@ class PreparedPool:
         return work(*arguments, **options)
 
     def _ask(self, request: object) -> tuple[Any, QuorumlabError | None] | None:
-        helper, answer = self._free.get(), None
+        helper = self._free.get()
+        answer = None
         try:
             if helper is not None:
                 helper.connection.send(request)

@@ -94,7 +94,8 @@ def _publish(
     session: Session, outcome: Outcome, made: GeneratedFiles, publisher: Messenger | None
 ) -> Published:
     """Wait for the publisher. If there is no publisher, do its work in this process."""
-    listener, written = session.listener, Written(bool(made.new), describe_experiment(outcome))
+    listener = session.listener
+    written = Written(bool(made.new), describe_experiment(outcome))
     if publisher is not None:
         try:
             return cast("Published", publisher.end_publication(written, listener))

@@ -30,7 +30,8 @@ def read_results(
     Raises:
         OwnershipLost: the experiment was deleted meanwhile.
     """
-    ledger, experiment = session.ledger, session.experiment()
+    ledger = session.ledger
+    experiment = session.experiment()
     executions = effort.executions if effort else {}
     method = method_of(session.config)
     results = collect_results(ledger, session.name, executions, with_series=method.traits.is_sample)

@@ -49,7 +49,8 @@ def register(session: Session, plan: Plan) -> Plan:
     Raises:
         ExperimentConflict: the name exists and is another experiment.
     """
-    ledger, config = session.ledger, session.config
+    ledger = session.ledger
+    config = session.config
     _await_turn(session)
     if len(plan.runs) >= MANY_RUNS:
         session.listener.stage(f"entering {len(plan.runs):,} runs in the ledger")
@@ -62,7 +63,8 @@ def register(session: Session, plan: Plan) -> Plan:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
         use = use_of_name(ledger, plan, config, may_start_over=False)  # it has other rounds now
-    existing, plan = use.existing, use.plan
+    existing = use.existing
+    plan = use.plan
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
     if use.way == Way.REPLACE:
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
@@ -95,7 +97,8 @@ def _await_turn(session: Session) -> None:
 
 def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
     """Keep the result of an ended experiment. A failed extension does not replace the result before it."""
-    ledger, detail = session.ledger, existing.config.get("ledger", {}).get("detail")
+    ledger = session.ledger
+    detail = existing.config.get("ledger", {}).get("detail")
     if existing.state == State.FAILED and (earlier := earlier_experiment(ledger, plan.name)):
         is_retry = (existing.key, detail) == (plan.key, session.config.ledger.detail)
         lacks_results = has_run(ledger, plan.name, LACKS_RESULT)
@@ -116,7 +119,8 @@ def write_plan(
 
     `began` is the start of the experiment that this one replaces. `memory` is that of a `Round`.
     """
-    now, config = time.time(), session.config
+    now = time.time()
+    config = session.config
     points = [
         dict(
             point.model_dump(mode="json", exclude={"settings"}),

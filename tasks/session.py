@@ -180,7 +180,8 @@ def open_session(
     Raises:
         WorkspaceError: the workspace or its ledger cannot be opened.
     """
-    began, listener = clock(), listener or ProgressListener()
+    began = clock()
+    listener = listener or ProgressListener()
     workspace = open_workspace(config.workspace)
     remember_ledger(workspace, config.ledger)
     _remove_what_kills_left(workspace, name)

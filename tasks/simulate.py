@@ -163,15 +163,21 @@ class _Dispatcher:
         needs: Needs,
         plan: Plan,
     ) -> None:
-        self._needs, self._isolation = needs, IsolationCost(session.note)
-        self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
-        self._session, self._executor, self._orchestrator = session, executor, orchestrator
+        self._needs = needs
+        self._isolation = IsolationCost(session.note)
+        self._delivery = delivery
+        self._files = RunFiles(session.workspace.folder)
+        self._session = session
+        self._executor = executor
+        self._orchestrator = orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
         self._resumed_steps: Mapping[str, int] = {}
         self._adjustments: list[dict[str, Any]] = []
-        self._queue, self._failures = QueueCounts(), Failures(session)
-        self._shown_at, self._has_later_rounds = time.monotonic(), False
+        self._queue = QueueCounts()
+        self._failures = Failures(session)
+        self._shown_at = time.monotonic()
+        self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
         """Whether only a round's results show if another round follows."""
         self._asked_before = plan.asked_before
@@ -190,7 +196,8 @@ class _Dispatcher:
         steps_outside: tuple[int, int],
     ) -> None:
         """Execute the runs of each point of a round. `steps_outside` are those of other rounds."""
-        session, executor = self._session, self._executor
+        session = self._session
+        executor = self._executor
         warm_ups = None
         followers = None
         if has_warm_ups(points):
@@ -234,7 +241,8 @@ class _Dispatcher:
         context: BatchContext,
         early_failure: EarlyFailure | None,
     ) -> None:
-        executor, orchestrator = self._executor, self._orchestrator
+        executor = self._executor
+        orchestrator = self._orchestrator
         running: dict[Any, RunKind] = {}
         batches: dict[Any, Batch] = {}
         room = Room(self._needs, self._session.config.executor, executor.node_sizes)
@@ -268,7 +276,8 @@ class _Dispatcher:
                     batch, kind = taken
                     self._announce(batch)
                     future = orchestrator.submit(batch, context)
-                    running[future], batches[future] = kind, batch
+                    running[future] = kind
+                    batches[future] = batch
                     future.add_done_callback(ended.put)
                 executor.show_demand(waiting.demand)
                 with contextlib.suppress(queue.Empty):

@@ -46,7 +46,8 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
         session.warn(text)
     reasons: dict[str, str] = {}
     for failure in report.failed:
-        rule, detail = report.title(failure.expectation), failure.detail
+        rule = report.title(failure.expectation)
+        detail = failure.detail
         if rule != failure.expectation:
             rule = f'{DESCRIBED}"{" ".join(rule.split())}" is not met'
         session.log.error("%s", RunInvalid(run=failure.run_id[:12], rule=rule, detail=detail))
@@ -89,7 +90,8 @@ def uses_great_expectations(config: ExperimentConfig) -> bool:
 
 
 def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
-    ledger, expectations = session.ledger, session.config.validation.expectations
+    ledger = session.ledger
+    expectations = session.config.validation.expectations
     of_ledger = report_on(ledger, finished, _check_changed(session, finished))
     breaking_rules = {failure.run_id for failure in of_ledger.failed}
     own = check_expectations(ledger, finished, expectations, breaking_rules=breaking_rules)

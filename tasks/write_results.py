@@ -62,8 +62,11 @@ HIDDEN = {
     "is_deterministic",
     "origin",
 }
-PAGE, RECORD, SUMMARY = "report.html", "made.json", "summary.json"
-RUNS, STEPS = "runs.parquet", "steps.parquet"
+PAGE = "report.html"
+RECORD = "made.json"
+SUMMARY = "summary.json"
+RUNS = "runs.parquet"
+STEPS = "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 _SHOWN_OF = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
@@ -82,7 +85,8 @@ def write_results(
         ResultFolder(session.folder).recording(session.warn),
     ):
         fault_point("write.begin")
-        config, points = session.config.model_dump(mode="json"), outcome.results.point_descriptions
+        config = session.config.model_dump(mode="json")
+        points = outcome.results.point_descriptions
         runs = map(_made_of, outcome.results.records)
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
@@ -206,8 +210,10 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
 def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
-    runs, steps = session.folder / RUNS, session.folder / STEPS
-    records, tables = outcome.results.records, []
+    runs = session.folder / RUNS
+    steps = session.folder / STEPS
+    records = outcome.results.records
+    tables = []
     with writing_whole(runs) as file:
         runs_frame(records).to_parquet(file, index=False)
     write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
@@ -221,7 +227,8 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
     from quorumlab.sim_core.findings.charts.gallery import main_charts, resource_curves
 
-    found, is_main = outcome.conclusion, session.config.output.plots == "main"
+    found = outcome.conclusion
+    is_main = session.config.output.plots == "main"
     sections = found.charts(steps_source(session))
     try:
         yield from main_charts(sections) if is_main and not found.figure_files else sections
@@ -235,7 +242,9 @@ def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
 
 def write_summary(session: Session, outcome: Outcome) -> None:
     """Write config.yaml and summary.json."""
-    config, results, comparison = session.config, outcome.results, outcome.comparison
+    config = session.config
+    results = outcome.results
+    comparison = outcome.comparison
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
     mlflow_runs = {record.label: record.mlflow_run_id for record in results.records}

@@ -48,9 +48,11 @@ def query(
 
     If the ledger is unavailable, show a warning and return this visitor's last result, if any.
     """
-    name, place = f"{function.__module__}.{function.__name__}", workspace()
+    name = f"{function.__module__}.{function.__name__}"
+    place = workspace()
     answers = st.session_state.setdefault("answers", {})
-    failed, call = st.session_state.setdefault("failed", set()), f"{name}{arguments}"
+    failed = st.session_state.setdefault("failed", set())
+    call = f"{name}{arguments}"
     try:
         answer: Answer = _cached_query(place.folder, _version(place), name, arguments, function)
     except (QuorumlabError, DBAPIError, OSError) as error:
@@ -109,7 +111,8 @@ def show_controls() -> None:
 def links(folder: Path) -> tuple[str | None, str | None]:
     """Return the addresses of Prefect's form for a sweep and of MLflow, where they are known."""
     try:
-        prefect, mlflow = address_of(folder, PREFECT), address_of(folder, MLFLOW)
+        prefect = address_of(folder, PREFECT)
+        mlflow = address_of(folder, MLFLOW)
         login = (password_of(folder) or "").partition(":")[::2]
     except QuorumlabError as error:
         st.warning(for_markdown(str(error)))

@@ -41,7 +41,8 @@ def show() -> None:
     table["time"] = pd.to_datetime(table["time"]).dt.tz_localize(None)
     name = st.selectbox("Case", table["name"].unique(), key="case")
     case = table[table["name"] == name]
-    unit, direction = case["unit"].iloc[-1], trend(case["median"].tolist())
+    unit = case["unit"].iloc[-1]
+    direction = trend(case["median"].tolist())
     caption = f"{name}: median in {unit}, {direction or 'too few reports for a trend'}"
     medians = case[["time", "median"]].rename(columns={"median": unit})
     ui.show_lines(medians, "time", unit, caption, key="trend")

@@ -71,8 +71,10 @@ def broken_block(ledger: Ledger, run: int) -> str:
 
 def proposals(ledger: Ledger, run: int, first_step: int, n: int) -> pd.DataFrame:
     """Return the first proposals of a run since a step, with their outcomes and votes."""
-    proposal, decision = ENTRY_TABLES["proposal"], ENTRY_TABLES["decision"]
-    made, decided = proposal.c, decision.c
+    proposal = ENTRY_TABLES["proposal"]
+    decision = ENTRY_TABLES["decision"]
+    made = proposal.c
+    decided = decision.c
     columns: list[Any] = [made.proposal, made.step, made.proposer, made.confidence, made.is_true]
     columns += [decided.step.label("decided"), decided.outcome]
     columns += [decided.accept, decided.reject, decided.abstain]

@@ -23,8 +23,10 @@ from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
-RATE, RATE_SAMPLES = "steps_per_minute", 10
-"""Throughput is averaged over several samples, because steps are committed in batches."""
+# Throughput is averaged over several samples, because steps are committed in batches.
+RATE = "steps_per_minute"
+RATE_SAMPLES = 10
+
 CHARTS = {
     "Processors, percent": {
         "process_tree_cpu_percentage": "experiment (100: one processor)",
@@ -70,14 +72,13 @@ def show() -> None:
 
 
 def _progress(name: str) -> None:
-    runs, newest, states = (
-        ui.query(run_table, name),
-        ui.query(newest_step, name),
-        ui.query(experiments),
-    )
+    runs = ui.query(run_table, name)
+    newest = ui.query(newest_step, name)
+    states = ui.query(experiments)
     if runs is None or newest is None or states is None:
         return
-    done, planned = int(runs["steps"].sum()), max(1, int(runs["of"].sum()))
+    done = int(runs["steps"].sum())
+    planned = max(1, int(runs["of"].sum()))
     counts = runs["state"].value_counts()
     others = ", ".join(f"{n:,} {state}" for state, n in counts.items() if state != "finished")
     failed = int(runs.loc[runs["steps"] > 0, "nodes"].sum()) - newest["nodes_up"]

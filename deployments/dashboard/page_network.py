@@ -85,7 +85,8 @@ class Replay:
                 self._network = self._start()
             while self._network.state.step <= step:
                 self._network.step()
-            network, links = self._network, _links(self._network)
+            network = self._network
+            links = _links(self._network)
             if self._places is None:
                 self._places = _place(len(network.malicious), links)
             drawn = links[:: max(1, -(-len(links) // MAX_LINKS))]
@@ -126,7 +127,8 @@ def _replay(key: str, name: str) -> Replay:
 
 def _steps(replay: Replay, name: str, key: str, last: int) -> None:
     """Show the selected step. During playback, advance on each refresh."""
-    state, place = st.session_state, f"step of {key}"
+    state = st.session_state
+    place = f"step of {key}"
     state.setdefault(place, last)
     if state.get("play"):
         state[place] = (state[place] + 1) % (last + 1)
@@ -230,7 +232,8 @@ def _place(n_nodes: int, links: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
 
 
 def _nodes(network: SimulatedNetwork) -> pd.DataFrame:
-    state, malicious = network.state, network.malicious
+    state = network.state
+    malicious = network.malicious
     joined = joined_nodes(network.config, malicious, state.step - 1)
     reputation = state.reputation[:, 0] / state.reputation.sum(axis=1)
     is_active = np.zeros(len(malicious), dtype=bool)

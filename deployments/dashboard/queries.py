@@ -115,7 +115,8 @@ def newest_step(ledger: Ledger, name: str) -> dict[str, int]:
 def step_metric_names(ledger: Ledger, name: str) -> list[str]:
     """Return the metrics that an experiment has for each step, the main ones first."""
     if _is_network(ledger, name):
-        names, meanings = [*METRIC_COUNTS, *METRIC_VALUES], Meanings(NETWORK.metrics)
+        names = [*METRIC_COUNTS, *METRIC_VALUES]
+        meanings = Meanings(NETWORK.metrics)
     else:
         results = collect_results(ledger, name)
         started = {record.point_index: record for record in results.records if record.steps}
@@ -140,7 +141,8 @@ def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> p
     n_replicates = max(1, MAX_ROWS // (n_points * max(1, *(r.ledger_rows for r in records))))
     records = [record for record in records if record.replicate < n_replicates]
     column = PREFIX + metric if metric in COLUMNS else metric
-    steps_of, finite = partial(steps_in_parts, ledger), sys.float_info.max
+    steps_of = partial(steps_in_parts, ledger)
+    finite = sys.float_info.max
     most = max_points // n_points
     curves = point_curves(steps_of, records, {column}.intersection, finite, most).get(column)
     if curves is None:
@@ -167,14 +169,16 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
     if not _is_network(ledger, name):
         return _series_curves(ledger, name, metric, max_points)
     labels = point_labels(ledger, name)[:MAX_CURVES]
-    table, value = METRICS, METRICS.c[metric]
+    table = METRICS
+    value = METRICS.c[metric]
     with ledger.reading() as connection:
         longest = select(func.max(USES.steps_done))
         steps = connection.execute(longest.where(USES.experiment == name)).scalar_one() or 1
         width = Spans.of(steps, max_points // len(labels)).width
         # PostgreSQL groups by an expression only if it has no parameter.
         span = (table.c.step // literal_column(str(width), Integer)).label("span")
-        step, mean = func.avg(table.c.step).label("step"), func.avg(value).label("mean")
+        step = func.avg(table.c.step).label("step")
+        mean = func.avg(value).label("mean")
         runs = (
             select(USES.point, span, step, mean)
             .join(table, table.c.run == USES.run)

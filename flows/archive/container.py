@@ -39,13 +39,19 @@ from quorumlab.sim_core.text.messages import shown
 
 FORMAT = 1
 """A change that an earlier release would misread needs a new number. Every earlier one stays readable."""
-MANIFEST, CHECKSUMS, CRATE = "archive.json", "SHA256SUMS", "ro-crate-metadata.json"
-README, REQUIREMENTS = "README.md", "requirements.txt"
-PROJECT, WORKSPACE = "project", "workspace"
+MANIFEST = "archive.json"
+CHECKSUMS = "SHA256SUMS"
+CRATE = "ro-crate-metadata.json"
+README = "README.md"
+REQUIREMENTS = "requirements.txt"
+PROJECT = "project"
+WORKSPACE = "workspace"
 IN_WORKSPACE = ("ledger.db", "experiments", "versions", "run_files")
 UNPACKED = Path(WORKSPACE, "archive")
 """Where the files beside the project go. In the project, they would count as inputs of its model."""
-MAX_MEGABYTES, MAX_ENTRIES, MAX_LIST_BYTES = 2_000, 200_000, 64 * 2**20
+MAX_MEGABYTES = 2_000
+MAX_ENTRIES = 200_000
+MAX_LIST_BYTES = 64 * 2**20
 
 
 class Manifest(BaseModel, frozen=True):

@@ -71,7 +71,8 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
     """
     lines: dict[str, str] = {}
     todays: dict[str, str] = {}
-    python, asked = None, dict[str, Mapping[str, Mapping[str, str | None]]]()
+    python = None
+    asked = dict[str, Mapping[str, Mapping[str, str | None]]]()
     for experiment in experiments:
         if (version := version_of(workspace, experiment.first_point)) is None:
             used = experiment.environment.get("packages", {})

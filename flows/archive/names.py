@@ -49,7 +49,8 @@ class Names:
         outputs: Collection[str],
     ) -> None:
         """`settings` are all texts in the settings of the runs, and `outputs` the files that the runs wrote."""
-        self._project, self._texts = project, {"": "\n".join(settings)}
+        self._project = project
+        self._texts = {"": "\n".join(settings)}
         for name in sorted(project.packed):
             path = project.target / name
             if path.stat().st_size > MAX_TEXT_BYTES:
@@ -62,7 +63,8 @@ class Names:
             name: why for name, why in project.missing.items() if self.is_spelt_out(name)
         }
         """The needed files that a reviewer may supply, because the model names them anyway."""
-        known, shown = {*project.left_out}, {*project.packed, *outputs, *self.missing, "."}
+        known = {*project.left_out}
+        shown = {*project.packed, *outputs, *self.missing, "."}
         for needs in every:
             version = needs.version
             names = (*version.outputs, *(entry.name for entry in version.layout or ()))
@@ -80,8 +82,11 @@ class Names:
 
     def _folders_in_use(self, needs: Needs) -> set[str]:
         """Return the folders and links that runs may expect, also if nothing in them is packed."""
-        version, use, project = needs.version, needs.use, self._project
-        root, files = project.store.root_of(version), needs.unneeded.keys()
+        version = needs.version
+        use = needs.use
+        project = self._project
+        root = project.store.root_of(version)
+        files = needs.unneeded.keys()
         asked = _with_folders((use.paths | use.import_folders) - files)
         if "." in use.trees:  # a search of the project asks about every folder
             asked = set()

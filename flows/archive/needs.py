@@ -54,7 +54,8 @@ from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import History, WrittenFiles
 
 ENDING = re.compile(r"\.\w+")
-UNUSED, UNTRACKED = "no run used it", "git does not track it"
+UNUSED = "no run used it"
+UNTRACKED = "git does not track it"
 UNOPENED = "no run opened it, though runs may have listed its folder"
 UNNAMED = "it does not look like an input, and the model does not name it"
 UNOBSERVED = "quorumlab cannot see which files `{}` opens"
@@ -120,8 +121,11 @@ class _Clues:
     """All that tells which files some runs of a version have used."""
 
     def __init__(self, store: VersionStore, version: Version, rows: Sequence[RunRow]) -> None:
-        self._store, self._version, self._rows = store, version, rows
-        self._root, self._start = store.root_of(version), store.start_of(version)
+        self._store = store
+        self._version = version
+        self._rows = rows
+        self._root = store.root_of(version)
+        self._start = store.start_of(version)
         self._results = [row for row in rows if row.has_result]
         self._used = UsedFiles.of(row.details for row in self._results)
         self._inputs = UsedFiles.of(row.details for row in rows).inputs
@@ -208,7 +212,8 @@ class _Clues:
 
     def _add_unobserved(self, needs: Needs) -> None:
         """Add the files that runs may have opened where Python could not see it."""
-        version, model = self._version, UNOBSERVED.format(listed(self._programs))
+        version = self._version
+        model = UNOBSERVED.format(listed(self._programs))
         in_code = self._named(self._words_of_code(needs.certain))
         needs.likely |= self._named(_words_of(self._results)) | (in_code & self._opened)
         tracked = self._tracked
@@ -298,7 +303,8 @@ class _Clues:
         """Return what could be a path or a pattern in the scripts and settings among some files."""
         words = set()
         for name in names:
-            file, is_notebook = self._version.files.get(name), name.endswith(".ipynb")
+            file = self._version.files.get(name)
+            is_notebook = name.endswith(".ipynb")
             if file and file.is_copied and (is_notebook or _suffix(name) in SCRIPTS | SETTINGS):
                 content = self._store.content(file.sha256)
                 cells = code_cells(content) if is_notebook else [content.decode(errors="replace")]

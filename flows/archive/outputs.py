@@ -53,7 +53,8 @@ def publishable(
     files: Iterable[RunFile], project: ProjectFiles, every: Sequence[Needs]
 ) -> Iterator[RunFile]:
     """Yield the files that may be packed, and note the others as left out."""
-    files, missing = list(files), project.missing
+    files = list(files)
+    missing = project.missing
     written = {file.name for file in files}  # the project may have the same from a run by hand
     # The hashes of left-out files whose copies must stay out too. A file that is only unused is
     # not private, and a content that is packed under another name is public anyway.
@@ -65,7 +66,8 @@ def publishable(
         or (shown not in written and project.left_out.get(shown, UNUSED) != UNUSED)
     } - {sha256 for _, sha256 in project.contents}
     for file in files:
-        place, content = project.source / file.name, file.stored.read_bytes()
+        place = project.source / file.name
+        content = file.stored.read_bytes()
         if project.choices.excludes(place):
             project.left_out[file.name] = EXCLUDED
         elif project.choices.includes(place):

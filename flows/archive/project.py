@@ -162,7 +162,8 @@ class ProjectFiles:
         return needs.certain | needs.likely | included
 
     def _add_of_version(self, version: Version, name: str) -> None:
-        path, shown = self.store.root_of(version) / name, self.name_of(version, name)
+        path = self.store.root_of(version) / name
+        shown = self.name_of(version, name)
         if (file := version.files.get(name)) is not None:
             if self._add_stored(path, shown, file):
                 self.contents.add((shown, file.sha256))
@@ -199,7 +200,8 @@ class ProjectFiles:
     def _add_inputs(self, needs: Needs) -> None:
         """Add the single files beyond their version that runs have read."""
         for name, then in needs.inputs.items():
-            path, shown = absolute(name, self.source), self.name_of_input(name)
+            path = absolute(name, self.source)
+            shown = self.name_of_input(name)
             # Files below /usr belong to the system, and are not reported as missing.
             if then == MISSING or (shown is None and path.is_relative_to("/usr")):
                 continue
@@ -218,7 +220,8 @@ class ProjectFiles:
 
     def add_named(self, given: str) -> str:
         """Add the file or folder that a setting names, and return its name in the archive."""
-        path, name = absolute(Path(given).expanduser(), self.source), self.name_of_setting(given)
+        path = absolute(Path(given).expanduser(), self.source)
+        name = self.name_of_setting(given)
         if self.name_of_input(str(path)) is None:
             self.left_out[name] = f"{OUTSIDE}. If runs need it, put it there"
         else:

@@ -49,7 +49,9 @@ class Records:
     ) -> None:
         """`tables` are the files of the tables that stay out."""
         self._withheld = tables
-        self._project, self._names, self._paths = project, names, project.paths
+        self._project = project
+        self._names = names
+        self._paths = project.paths
         self._inputs = dict(pair for needs in every for pair in self._kept_inputs(needs))
         self.versions = {needs.version.id: self._reduced(needs) for needs in every}
         """The reduced versions, by the id of the original."""
@@ -60,7 +62,8 @@ class Records:
 
     def save(self) -> None:
         """Write the versions and their files into the archive's workspace."""
-        folder, store = self._project.target / WORKSPACE / "versions", self._project.store
+        folder = self._project.target / WORKSPACE / "versions"
+        store = self._project.store
         for version in self.versions.values():
             for sha256 in {file.sha256 for file in version.files.values() if file.is_copied}:
                 write_whole(folder / "files" / sha256, store.content(sha256))
@@ -119,7 +122,8 @@ class Records:
 
     def _kept_inputs(self, needs: Needs) -> Iterator[tuple[str, str | None]]:
         """Yield the inputs to check before runs are repeated. A folder or pattern gets a new hash."""
-        project, names = self._project, self._names
+        project = self._project
+        names = self._names
         for name, then in needs.inputs.items():
             shown = project.name_of_input(name)
             if shown is None:
@@ -139,7 +143,8 @@ class Records:
         return why not in (None, CONFIDENTIAL) and not is_secret(name, b"")
 
     def _reduced(self, needs: Needs) -> Version:
-        version, project = needs.version, self._project
+        version = needs.version
+        project = self._project
         files = dict(self._files(needs))
         layout = sorted(self._layout(version, files))
         present = {entry.name for entry in layout}
@@ -185,9 +190,11 @@ class Records:
 
     def _layout(self, version: Version, files: Mapping[str, File]) -> Iterator[Entry]:
         """Yield the entries that remain. A link that leads out of them becomes what it led to."""
-        project, root = self._project, self._project.store.root_of(version)
+        project = self._project
+        root = self._project.store.root_of(version)
         for entry in version.entries(root):
-            path, name = absolute(entry.name, root), project.name_of(version, entry.name)
+            path = absolute(entry.name, root)
+            name = project.name_of(version, entry.name)
             if not path.is_relative_to(root) or not self._names.is_shown(name):
                 continue
             target = absolute(entry.target, path.parent)

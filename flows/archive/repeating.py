@@ -54,7 +54,8 @@ from quorumlab.sim_core.user_models.settings import ExternalSettings
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor
 
-SAMPLE, RUNS_IN_BATCH = 20, 25
+SAMPLE = 20
+RUNS_IN_BATCH = 25
 ROUNDING = Tolerance(relative=1e-6, of_largest=1e-12)
 """The manual promises one part in a million. Another processor or library may round in another way."""
 OTHER_STEPS = (
@@ -111,7 +112,8 @@ def repeat(
         # The reviewer's machine may be slower, so the author's time limit does not apply.
         own = {"config": settings[row.point], "run_key": row.run_key, "max_seconds": math.inf}
         specs.append(replace(spec, **own))  # type: ignore[arg-type]
-    config, needs = ExecutorConfig(kind="processes"), _largest(settings.values())
+    config = ExecutorConfig(kind="processes")
+    needs = _largest(settings.values())
     with (
         open_executor(config, needs=needs) as executor,
         ThreadPoolExecutor(executor.max_in_flight) as threads,
@@ -187,9 +189,11 @@ def _comparison(
     new = RunContent.of_result(last.metrics, last.details, last.files)
     if has_series:
         stored = dict(read_series(ledger, {row.id: row.horizon})).get(row.id, {})
-        old, new = replace(old, series=stored), replace(new, series=series)
+        old = replace(old, series=stored)
+        new = replace(new, series=series)
     else:  # the built-in model stores entries in place of series, and the head covers them
-        old, new = replace(old, head=row.summary_head), replace(new, head=last.head.hex())
+        old = replace(old, head=row.summary_head)
+        new = replace(new, head=last.head.hex())
     return compare_contents(old, new, ROUNDING, old_is_stored=True)
 
 

@@ -122,7 +122,8 @@ def _with_files(settings: dict[str, Any], project: ProjectFiles) -> dict[str, An
 
 
 def _of_program(values: dict[str, Any], project: ProjectFiles, records: Records) -> dict[str, Any]:
-    version, program = project.store.version(values["frozen"]), values["program"]
+    version = project.store.version(values["frozen"])
+    program = values["program"]
     if (parts := parts_of(program)) and parts[0].endswith(".py"):
         file = absolute(parts[0], version.start)
         file = file if file.is_relative_to(version.root) else file.parent.resolve() / file.name

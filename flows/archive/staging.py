@@ -54,7 +54,8 @@ def stage(
     """
     store = VersionStore(ledger.workspace)
     study = [(each, ledger.runs_of(each.name)) for each in experiments]
-    every, rows = needs_of(store, study), [row for _, own in study for row in own]
+    every = needs_of(store, study)
+    rows = [row for _, own in study for row in own]
     source = store.start_of(every[0].version) if every else project_folder().resolve()
     files = files_of_runs(store.workspace, rows)
     roots = [store.root_of(needs.version) for needs in every]

@@ -46,9 +46,11 @@ def describe(error: BaseException) -> str:
     if reason.endswith(":"):  # the facts follow
         reason = " ".join(str(error).split())
     if reason.startswith("Version mismatch"):
-        problem, advice = "Ray refuses this node", "Install the same Python and Ray on all nodes"
+        problem = "Ray refuses this node"
+        advice = "Install the same Python and Ray on all nodes"
     if isinstance(error, OSError) and error.errno in SYSTEM:
-        problem, advice = "the system refused", SYSTEM[error.errno]
+        problem = "the system refused"
+        advice = SYSTEM[error.errno]
     elif isinstance(error, ValidationError):
         reason = f"{error.title}: {describe_validation(error)}"
     elif package == "ray" and (cause := getattr(error, "cause", None)):  # raised in a worker

@@ -99,7 +99,8 @@ def with_needed_interpolations(
     Raises:
         ConfigurationError: a value cannot follow such a key.
     """
-    keys, base = [*config.drawn_keys, *config.optimise.factors], config.model_dump(mode="json")
+    keys = [*config.drawn_keys, *config.optimise.factors]
+    base = config.model_dump(mode="json")
     of_base = {} if points else needed_interpolations(base, keys)
     found = []
     for point in points:

@@ -39,7 +39,9 @@ def design_points(
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
     """
-    design, place, labels = config.design, "design.factors", list[str]()
+    design = config.design
+    place = "design.factors"
+    labels = list[str]()
     assert not isinstance(design, NoDesign)
     factors: Mapping[str, Factor]
     if isinstance(design, TableDesign):
@@ -48,12 +50,15 @@ def design_points(
         factors = {key: [v for v in column if v is not KEEP] for key, column in columns}
         place = f"design.path={design.path}"
     elif isinstance(design, SampledDesign):
-        factors, rows = design.factors, list(make_design(design, config.experiment.seed).rows)
+        factors = design.factors
+        rows = list(make_design(design, config.experiment.seed).rows)
         labels = [f"p{number}" for number in range(1, len(rows) + 1)]
     elif isinstance(design, OneAtATimeDesign):
-        factors, rows = design.factors, _one_at_a_time(design, config.model_dump(mode="json"))
+        factors = design.factors
+        rows = _one_at_a_time(design, config.model_dump(mode="json"))
     else:
-        factors, rows = design.factors, listed_rows(design)
+        factors = design.factors
+        rows = listed_rows(design)
     labels = labels or _labels(list(factors), rows)
     planner_of(config).check_run_limit(len(rows))
     settings = config.model_dump(mode="json")

@@ -27,7 +27,8 @@ class Given(str):
         except ConfigurationError:  # Hydra's grammar has no such keys
             text = json.dumps(value)
         self = super().__new__(cls, f"{key}={text}")
-        self.key, self.value = key, value
+        self.key = key
+        self.value = value
         return self
 
     @property

@@ -250,7 +250,8 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
 def _set(values: Values, override: str) -> bool:
     """Set a plain value; return whether that was possible."""
     section, _, name = override.lstrip("+").partition("=")[0].rpartition(".")
-    place, is_new = value_at(values, section) if section else values, override.startswith("++")
+    place = value_at(values, section) if section else values
+    is_new = override.startswith("++")
     if not isinstance(place, dict) or isinstance(place.get(name, None if is_new else {}), dict):
         return False
     place[name] = _plain_value_of(override)

@@ -111,7 +111,8 @@ def _describe_hydra(error: Exception) -> str:
     if plugin := re.search(r"Could not find '(hydra/(launcher|sweeper))/", text):
         return f"{plugin[1]}: {hydra_advice(plugin[1])}"
     if (unknown := UNKNOWN_KEY.search(text)) is not None:
-        key, hint = unknown[1], "quorumlab run --cfg job shows all keys"
+        key = unknown[1]
+        hint = "quorumlab run --cfg job shows all keys"
         if key.isidentifier() and files_of(key) and key not in known_keys():
             hint = did_you_mean([f"+{key}=NAME"])
         elif owners := owners_of(key):

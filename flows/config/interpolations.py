@@ -25,7 +25,8 @@ def refuse_large_interpolations(values: Mapping[str, Any]) -> None:
     Raises:
         ConfigurationError: it does not.
     """
-    measure, whole = _Measure(values), Extent()
+    measure = _Measure(values)
+    whole = Extent()
     for key in values:
         try:
             whole.add(measure.extent((str(key),)))

@@ -18,7 +18,8 @@ IN_A_SECTION = re.compile(r"\+*\w+\.")
 """Without it, `/` and `@` in a key choose a group and its place."""
 QUOTED_NAME = r""""(?:[^"\\]|\\.)+"|'(?:[^'\\]|\\.)+'"""
 NAME = re.compile(rf"\.(?:(?P<quoted>{QUOTED_NAME})(?=[.=])|[^.=]*)")
-SIGNS, STAND_INS = "=.", "\N{FULLWIDTH EQUALS SIGN}\N{ONE DOT LEADER}"
+SIGNS = "=."
+STAND_INS = "\N{FULLWIDTH EQUALS SIGN}\N{ONE DOT LEADER}"
 LAST_SPACE = "\N{SYMBOL FOR SPACE}"
 
 

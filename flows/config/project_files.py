@@ -73,7 +73,8 @@ class ProjectSource(FileConfigSource):
 
     def is_config(self, config_path: str) -> bool:
         """Return whether it has this file."""
-        name, folder = config_path.removesuffix(".yaml"), Path(self.path)
+        name = config_path.removesuffix(".yaml")
+        folder = Path(self.path)
         if not super().is_config(config_path):
             return name == BASE
         if name != "config" or is_config_path(folder):

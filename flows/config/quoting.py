@@ -28,7 +28,8 @@ QUOTED = r"""'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*\""""
 TOKEN = re.compile(rf"(?<![^\s,:(\[{{])(?:{QUOTED})(?![^\s,:)\]}}])|\\.|.", re.DOTALL)
 """A sign, or a text in quotes. An apostrophe within a word begins none."""
 MAX_SHOWN = 200
-OPENING, CLOSING = ("(", "[", "{"), (")", "]", "}")
+OPENING = ("(", "[", "{")
+CLOSING = (")", "]", "}")
 
 
 class UnreadableValue(ConfigurationError):
@@ -106,7 +107,8 @@ def _element(text: str) -> str:
     text = text.strip()
     if text and is_readable(f"[{text}]") and len(_split(text, ",")) == 1:
         return text
-    ends, parts = text[:1] + text[-1:], _split(text[1:-1], ",")
+    ends = text[:1] + text[-1:]
+    parts = _split(text[1:-1], ",")
     items = [part for part in parts if part.strip()]
     if ends == "[]" or (ends == "()" and len(parts) > 1):
         return f"[{','.join(map(_element, items))}]" if _is_nested(text) else _text(text)
@@ -126,7 +128,8 @@ def _is_nested(text: str) -> bool:
 
 def _split(text: str, separator: str) -> list[str]:
     """Split a text at the separators that are outside brackets and quotes."""
-    parts, depth = [""], 0
+    parts = [""]
+    depth = 0
     for sign in TOKEN.findall(text):
         depth = max(0, depth + (sign in OPENING) - (sign in CLOSING))
         if sign == separator and depth == 0:

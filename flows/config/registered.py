@@ -301,7 +301,8 @@ def _is_same_version(settings: dict[str, Any], own: dict[str, Any]) -> bool:
 
 def _objection(settings: dict[str, Any], model: Registration) -> str | None:
     """Return why a form may not give these settings to a model; None if it may."""
-    own, search = model.config.model_dump(mode="json"), settings["optimise"]
+    own = model.config.model_dump(mode="json")
+    search = settings["optimise"]
     fixed = [key for key in model.config.settings.model_fields if key not in FROM_FORMS]
     if different := [key for key in (*fixed, "requirements") if settings.get(key) != own.get(key)]:
         return (

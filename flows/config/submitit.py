@@ -31,7 +31,9 @@ OPTIONS = {name: f"--{name.replace('_', '-')}={{}}" for name in SAME} | {
 
 def instead_of_submitit(overrides: Sequence[str]) -> str:
     """Return advice with the command that does what these overrides ask of the launcher."""
-    kept, options, dropped = [], [], []
+    kept = []
+    options = []
+    dropped = []
     for word in overrides:
         key, _, value = word.lstrip("+").partition("=")
         if not key.startswith(("hydra.launcher.", "hydra/launcher")):

@@ -58,7 +58,8 @@ def with_table_of_draws(
     Raises:
         UserError: it cannot be read, a column is no key, or a cell is empty.
     """
-    settings, place = config.uncertainty, "uncertainty.table"
+    settings = config.uncertainty
+    place = "uncertainty.table"
     if settings.table is None:
         return config
     cells, warnings = _draws(settings.table, config.workspace, place)
@@ -67,7 +68,8 @@ def with_table_of_draws(
     keys = keys_of(names, known, f"{place}={settings.table}")
     cells = cells.without_remarks(_summaries(cells, {n: known.get(key) for n, key in keys.items()}))
     cells = without_totals(cells, names)
-    columns, n_characters = {}, 0
+    columns = {}
+    n_characters = 0
     for name, key in keys.items():
         values = values_of(cells, name, key, known.get(key), settings.table)
         if KEEP in values:
@@ -191,7 +193,8 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     Raises:
         UserError: it cannot be read, a column is no key, or a label is missing or repeated.
     """
-    cells, known = _scenario_cells(design, config), known_keys(config, [{}])
+    cells = _scenario_cells(design, config)
+    known = known_keys(config, [{}])
     known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
     cells = cells.without_remarks([n for n in cells.restored if _is_footnote(cells, n)])
     label = _label_column(cells, known, design.path)
@@ -254,7 +257,8 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
 
 
 def _scenario_cells(design: TableDesign, config: ExperimentConfig) -> Cells:
-    n_each, limit = planner_of(config).most_replicates, config.limits.max_runs
+    n_each = planner_of(config).most_replicates
+    limit = config.limits.max_runs
     return cells_of_setting(
         "design.path",
         project_folder() / Path(design.path).expanduser(),

@@ -123,8 +123,10 @@ def _refuse_chosen_later(config: ExperimentConfig, unresolved: Mapping[str, Any]
 
 def _about_threads(settings: Mapping[str, Any]) -> str | None:
     """Return a warning if a point has asked for threads in vain, or for more than it has CPUs."""
-    cpus, env_set = settings["resources"]["cpus"], settings["hydra"]["job"]["env_set"]
-    allowed, in_shell = _threads_in(env_set), _threads_in(os.environ)
+    cpus = settings["resources"]["cpus"]
+    env_set = settings["hydra"]["job"]["env_set"]
+    allowed = _threads_in(env_set)
+    in_shell = _threads_in(os.environ)
     if allowed > cpus:
         return (
             f"runs have {allowed} threads but resources.cpus={cpus}, so they compete for CPUs. "

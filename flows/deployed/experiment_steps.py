@@ -119,7 +119,9 @@ def run_prepared(named: NamedPlan) -> str:
 
     With `executor=slurm`, a job runs it while this flow waits, and the flow then reports its results.
     """
-    config, plan, listener = named.config, named.plan, _FormListener()
+    config = named.config
+    plan = named.plan
+    listener = _FormListener()
     tell_flow(f"Experiment {plan.name}: {len(plan.labels)} points, {len(plan.runs)} runs")
     if not config.executor.submits_job:
         run_in_flow(FlowWork.of(named, listener))
@@ -136,7 +138,8 @@ class _FormListener(ProgressListener):
     """Logs what a command would show only in its terminal."""
 
     def __init__(self) -> None:
-        self._log, self._name = get_run_logger(), flow_run.name
+        self._log = get_run_logger()
+        self._name = flow_run.name
 
     def registered(self, session: Session) -> None:
         note_flow_run(session.ledger, self._name, session.experiment())

@@ -84,7 +84,8 @@ def canary() -> None:
     with deployed():
         if _is_left_to_a_job():
             return
-        name, folder = run_composed(*compose_for_worker(list(CANARY))), workspace_folder()
+        name = run_composed(*compose_for_worker(list(CANARY)))
+        folder = workspace_folder()
         mark_experiment_done()
         with opened(folder) as (_, ledger):
             keys = [row.run_key for row in ledger.runs_of(name)]

@@ -130,7 +130,8 @@ def _fields(model: Registration) -> dict[str, FormField]:
             name = f"experiment_{name}"
         text = change.descriptions.get(key, f"Sets intervention.{key}.")
         fields[name] = _parameter_field(change, key, default, text)
-    section, steps = model.config.experiment, model.config.simulation.steps
+    section = model.config.experiment
+    steps = model.config.simulation.steps
     general = [
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
         FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),

@@ -98,7 +98,8 @@ def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
     """Return a configuration as Prefect's worker may run it, if it comes from a form."""
     context = FlowRunContext.get()
     if context and context.flow_run and context.flow_run.deployment_id:
-        asked, own = config.workspace.expanduser().absolute(), workspace_folder()
+        asked = config.workspace.expanduser().absolute()
+        own = workspace_folder()
         if asked != own:
             raise ConfigurationError(
                 f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "

@@ -77,7 +77,8 @@ def _page_words(member: str) -> set[str]:
     for file in PAGES.glob(FORM_SCRIPTS):
         script = file.read_text("utf-8")
         for found in re.finditer(f"[`.]{member}[`.]", script):
-            begin, end = script.rfind("=", 0, found.start()), found.end()
+            begin = script.rfind("=", 0, found.start())
+            end = found.end()
             words = re.match(r"=\[?`(.*?)`(?:\]|\.split)", script[begin : end + 100_000])
             if words is not None:
                 return set(re.split(r"`,`|\.", words[1]))

@@ -38,7 +38,8 @@ def changes_frame(
         UserError: an experiment is gone, both are the same, or they have no point in common.
     """
     with opened(workspace) as (_, ledger):
-        before, after = _name_now(ledger, old), _name_now(ledger, new)
+        before = _name_now(ledger, old)
+        after = _name_now(ledger, new)
         if before == after:
             raise UserError(
                 f"both results are of the experiment {after}, which would be compared with itself. "

@@ -46,11 +46,13 @@ def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
     """
     import pandas as pd
 
-    rows, folder = [], chosen_workspace(workspace)
+    rows = []
+    folder = chosen_workspace(workspace)
     if workspace is not None or Workspace(folder).has_ledger:
         with opened(folder) as (_, ledger):
             for each in ledger.experiments():
-                runs, model = run_counts(ledger, each.name), source_of(each, folder).short_name
+                runs = run_counts(ledger, each.name)
+                model = source_of(each, folder).short_name
                 about = each.name, str(state_of(ledger, each)), model, swept_in(each)
                 counts = len(each.points), runs.runs, runs.finished
                 rows.append((*about, *counts, datetime.fromtimestamp(int(each.updated_at), UTC)))

@@ -87,17 +87,17 @@ def model_text(model: object) -> str | None:
 def _expect_function_or_class(model: object) -> None:
     if isinstance(model, partial):
         inner = getattr(model.func, "__name__", "a function")
-        what, advice = f"a partial of {inner}", f"Pass {inner} itself, and {AS_PARAMETERS}"
+        what = f"a partial of {inner}"
+        advice = f"Pass {inner} itself, and {AS_PARAMETERS}"
     elif inspect.ismethod(model):
         what = f"the bound method {model.__qualname__}"
         advice = f"Pass its class, or a function in a .py file that calls it, and {AS_PARAMETERS}"
     elif isinstance(model, ModuleType):
-        what, advice = f"the module {model.__name__}", f"Pass one of its own: {model.__name__}.NAME"
+        what = f"the module {model.__name__}"
+        advice = f"Pass one of its own: {model.__name__}.NAME"
     elif not callable(model) or not hasattr(model, "__qualname__"):
-        what, advice = (
-            f"an instance of {type(model).__name__}",
-            f"Pass the model's class, and {AS_PARAMETERS}",
-        )
+        what = f"an instance of {type(model).__name__}"
+        advice = f"Pass the model's class, and {AS_PARAMETERS}"
     else:
         return
     raise ConfigurationError(
@@ -108,7 +108,8 @@ def _expect_function_or_class(model: object) -> None:
 def _home_of(model: Any) -> tuple[ModuleType, str]:
     """Return the module that has an object, and its name there."""
     for layer in (model, *functions_in(model)):  # a decorator may not have copied the name
-        module, name = sys.modules.get(getattr(layer, "__module__", "")), layer.__qualname__
+        module = sys.modules.get(getattr(layer, "__module__", ""))
+        name = layer.__qualname__
         if module is None or not _is_importable(module) or "<" in name:
             continue
         present: object = module
@@ -135,7 +136,8 @@ def _is_importable(module: ModuleType) -> bool:
 
 
 def _why_homeless(model: Any) -> str:
-    name, module = model.__qualname__, sys.modules.get(getattr(model, "__module__", ""))
+    name = model.__qualname__
+    module = sys.modules.get(getattr(model, "__module__", ""))
     if "<" in name:
         what = "a lambda" if name.endswith("<lambda>") else f"defined inside {name.split('.<')[0]}"
         code = getattr(model, "__code__", None)

@@ -75,7 +75,8 @@ class Parameters:
         Raises:
             ConfigurationError: it is none of these, or has no point or too many.
         """
-        given, is_table = {} if given is None else given, hasattr(given, "iterrows")
+        is_table = hasattr(given, "iterrows")
+        given = {} if given is None else given
         if isinstance(given, list) and given and all(isinstance(x, Mapping) for x in given):
             return cls._of_parts([cls.of(each) for each in given], defaults)
         if not is_table and not isinstance(given, Mapping):

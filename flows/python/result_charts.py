@@ -61,7 +61,8 @@ class ResultCharts:
         """Return the chart that a figure describes."""
         from quorumlab.sim_core.findings.figures.draw import draw
 
-        found, history = self._conclude(), self._history
+        found = self._conclude()
+        history = self._history
         if not found.is_sample:
             raise UserError(
                 f"{self.name} has no factors to draw results over. Name one of its charts"

@@ -257,7 +257,8 @@ class Results(RunData, ResultCharts):
         import pandas as pd
 
         if isinstance(baseline, Results) and against is None:
-            baseline, against = None, baseline
+            against = baseline
+            baseline = None
         if against is not None:
             from quorumlab.flows.python.compare_results import changes_frame
 
@@ -285,7 +286,8 @@ class Results(RunData, ResultCharts):
         return pd.DataFrame(report.rows())
 
     def _in_this_workspace(self, other: Results) -> Experiment:
-        ours, theirs = self.folder.parents[1], other.folder.parents[1]
+        ours = self.folder.parents[1]
+        theirs = other.folder.parents[1]
         if ours.resolve() != theirs.resolve():
             raise UserError(
                 f"{self.name} is in the workspace {ours}, and {other.name} in {theirs}. "
@@ -312,7 +314,8 @@ class Results(RunData, ResultCharts):
         import pandas as pd
 
         report = self.report(metrics=[metric], alpha=alpha)
-        rankings, sweep = report.rankings, report.sweep
+        rankings = report.rankings
+        sweep = report.sweep
         if not rankings:
             raise UserError(
                 f"no ranking by {metric}: it needs :higher or :lower, and results of three or "
@@ -401,7 +404,8 @@ class Results(RunData, ResultCharts):
 
         from quorumlab.sim_core.analysis.stored_bands import read_bands
 
-        settings, labels = self.config.comparison, self._results.labels
+        settings = self.config.comparison
+        labels = self._results.labels
         baseline = baseline or settings.baseline or labels[0]
         expect_known("point", [baseline], labels)
         runs = [record for record in self._results.records if record.state == "finished"]

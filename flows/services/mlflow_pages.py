@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 
 EXPERIMENTS_PER_PAGE = 1_000
 ALL_POINTS = "All points in MLflow"
-ANSWER_SECONDS, LINK_SECONDS = 5.0, 1.0
+ANSWER_SECONDS = 5.0
+LINK_SECONDS = 1.0
 
 
 def _login() -> dict[str, str]:
@@ -69,7 +70,8 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     runs = _search_points(server, wanted)
     if not runs:
         return {}
-    number, page = runs[0]["info"]["experiment_id"], _pages_of(server)
+    number = runs[0]["info"]["experiment_id"]
+    page = _pages_of(server)
     # A program's runs may each have a copy of the points. The last is the latest.
     parents = [_tag(run, PARENT) for run in runs]
     ids = [run["info"]["run_id"] for run in runs if _tag(run, PARENT) == parents[-1]]
@@ -123,7 +125,8 @@ def live_link(session: Session) -> str | None:
 
     The first experiment of a study or a model has no page yet, and gets the list that will lead to it.
     """
-    tracking, workspace = session.config.tracking, session.workspace.folder
+    tracking = session.config.tracking
+    workspace = session.workspace.folder
     if tracking.kind == "off":
         return None
     is_local = tracking.kind == "mlflow_local"
@@ -132,7 +135,8 @@ def live_link(session: Session) -> str | None:
         return None
     import httpx
 
-    title, page = group_names(session.experiment())[0], _pages_of(server)
+    title = group_names(session.experiment())[0]
+    page = _pages_of(server)
     caller = tracking.caller
     if caller is not None:
         if caller.experiment_id.isdigit():
@@ -152,7 +156,8 @@ def live_link(session: Session) -> str | None:
 
 def store_passed_over(config: ExperimentConfig) -> str | None:
     """Return a warning if the caller has chosen a store, and it is not the workspace's that is used."""
-    store, workspace = config.tracking.passed_over, config.workspace.expanduser().absolute()
+    store = config.tracking.passed_over
+    workspace = config.workspace.expanduser().absolute()
     if not store:
         return None
     own = tracking_address(config.tracking, workspace), address_of(workspace, MLFLOW)

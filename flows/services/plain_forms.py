@@ -34,7 +34,8 @@ def simplify_forms(pool: str) -> None:
         while found := client.read_deployments(work_pool_filter=of_pool, limit=PAGE, offset=offset):
             offset += len(found)
             for deployment in found:
-                entrypoint, schema = deployment.entrypoint, deployment.parameter_openapi_schema
+                entrypoint = deployment.entrypoint
+                schema = deployment.parameter_openapi_schema
                 if not (schema and entrypoint and entrypoint.startswith(OURS)):
                     continue
                 plain = plain_form(schema, entrypoint)
@@ -60,7 +61,8 @@ def plain_form(schema: Schema, entrypoint: str) -> Schema:
 
 
 def _plain_section(section: Schema) -> Schema:
-    shown, hidden = {}, {}
+    shown = {}
+    hidden = {}
     for name, field in section.get("properties", {}).items():
         if _is_unset(field) and "anyOf" in _plain(field):
             hidden[f"^{name}$"] = field

@@ -105,7 +105,10 @@ class TemporaryServer(ChildProcess):
         self.url = f"http://{HOST}:{port}/api"
         self.password = random_password()
         self.database = f"{SQLITE}{database}" if isinstance(database, Path) else database
-        self.is_used = self.is_open = self._is_new = self._migrates = False
+        self.is_used = False
+        self.is_open = False
+        self._is_new = False
+        self._migrates = False
         chosen = access_settings(port, self.password) | {DATABASE_URL: self.database}
         usual = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
         # The user's variables may replace the usual settings, but not the password or the database.
@@ -117,7 +120,8 @@ class TemporaryServer(ChildProcess):
         """Let the server open its database and its port."""
         if self.is_open:
             return
-        self.is_open, file = True, self._file()
+        file = self._file()
+        self.is_open = True
         self._is_new = file is not None and not file.exists()
         self._migrates = file is None or not is_migrated(file)
         with suppress(OSError):  # `await_answer` says why it has ended

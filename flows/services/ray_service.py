@@ -44,7 +44,9 @@ DEFAULTS = {
 }
 OBJECT_STORE_MB = 256
 """Results only pass through it. What does not fit goes through the disk."""
-START_SECONDS, WATCH_SECONDS, RETRY_SECONDS = 120.0, 1.0, 30.0
+START_SECONDS = 120.0
+WATCH_SECONDS = 1.0
+RETRY_SECONDS = 30.0
 FIRST_TRIES = 3
 """On a busy machine, Ray can miss its own time limits."""
 

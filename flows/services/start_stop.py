@@ -73,9 +73,11 @@ from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.database import DATABASE
 
 POOL = "quorumlab"
-REPORT, WARNING = "project: ", "warning: "
+REPORT = "project: "
+WARNING = "warning: "
 """Start of the lines in which registration reports on the user's deployments."""
-WORKER_PORT, RAY_PORT = 4280, 8265
+WORKER_PORT = 4280
+RAY_PORT = 8265
 PAGES = {
     PREFECT: "start experiments (click Deployments)",
     MLFLOW: "browse runs (click Model training)",
@@ -189,7 +191,8 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
     with log.open("a") as output:
         call = program_call(program.argv, {**program.environment, MARKER: str(log)})
         process = subprocess.Popen(**call, stdout=output, stderr=output, start_new_session=True)
-    began, api = start_time(psutil.Process(process.pid)), "/api" if name == PREFECT else ""
+    began = start_time(psutil.Process(process.pid))
+    api = "/api" if name == PREFECT else ""
     return Service(name, process.pid, began, address + api, address + program.health, str(log))
 
 

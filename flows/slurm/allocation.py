@@ -26,8 +26,10 @@ from pathlib import Path
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 
-READY, FAILED = "the head is ready", "the head has failed"
-WAIT_SECONDS, STOP_SECONDS = 300.0, 20.0
+READY = "the head is ready"
+FAILED = "the head has failed"
+WAIT_SECONDS = 300.0
+STOP_SECONDS = 20.0
 QUEUE_SECONDS = 86_400.0
 """Time to wait for a small job, if a run does not fit on the driver's own nodes."""
 

@@ -85,7 +85,8 @@ class Node:
 
     def _run_ray(self) -> bool:
         """Run Ray until it ends or the job does, and return whether it had started."""
-        output, has_started = self._folder / f"{self._name}.log", False
+        output = self._folder / f"{self._name}.log"
+        has_started = False
         mark = f"{self._folder} {self._name}"
         with output.open("w") as file:
             ray = subprocess.Popen(  # noqa: S603
@@ -107,7 +108,8 @@ class Node:
         return has_started
 
     def _command(self) -> list[str]:
-        port, memory = self._address.rpartition(":")[2], memory_of_this_node()
+        port = self._address.rpartition(":")[2]
+        memory = memory_of_this_node()
         with socket.create_server(("127.0.0.1", 0)) as free:
             client = f"--ray-client-server-port={free.getsockname()[1]}"
         of_head = "--head", f"--port={port}", client, "--include-dashboard=false"

@@ -31,11 +31,13 @@ MAY_BE_MEMORY = ("OUT_OF_MEMORY", "FAILED", "FORGOTTEN")
 
 def describe(job: Job) -> str:
     """Return a job's state and progress in a line."""
-    number, progress = job.submission.id, job.progress
+    number = job.submission.id
+    progress = job.progress
     try:
         state, place = client.state_of(number)
     except ServiceUnavailable as error:
-        state, place = "of unknown state", f"({error})"
+        state = "of unknown state"
+        place = f"({error})"
     if state in client.ENDED:
         words = HAS_ENDED.get(state, f"has ended ({state})")
     elif place.startswith("("):  # why it waits, such as `(Priority)`
@@ -116,7 +118,8 @@ def show_jobs(folder: Path, name: str | None, console: Console) -> bool:
     jobs = [job for job in latest.values() if not job.progress.has_results]
     if not jobs:
         return False
-    workspace, changed = Workspace(jobs[0].workspace), dict[str, float]()
+    workspace = Workspace(jobs[0].workspace)
+    changed = dict[str, float]()
     is_taken = workspace.database.exists() and mark_of_other_host(workspace.folder)
     if workspace.has_ledger and (not is_taken or snapshot_to_read(workspace.database)):
         with opened(folder) as (_, ledger):

@@ -42,7 +42,8 @@ from quorumlab.sim_core.system.folders.project import project_folder
 from quorumlab.sim_core.system.folders.workspace import open_workspace
 from quorumlab.sim_core.versions.store import version_of
 
-FIRST_POLL_SECONDS, MAX_POLL_SECONDS = 2.0, 30.0
+FIRST_POLL_SECONDS = 2.0
+MAX_POLL_SECONDS = 30.0
 KEEP_SECONDS = 15.0
 """Time after a report in which its caller can still load or judge the results."""
 FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
@@ -61,7 +62,8 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
         UserError: SLURM refuses, or another experiment of its name is queued.
     """
     config = config.model_copy(update={"workspace": open_workspace(config.workspace).folder})
-    job, own = Job.new(config.workspace), FOR_THIS_JOB.get()
+    job = Job.new(config.workspace)
+    own = FOR_THIS_JOB.get()
     options = _options(config, plan, job)
     arrays = array_commands(config.executor, plan, job)
     if own is None:
@@ -182,7 +184,9 @@ def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
 
 def _wait(job: Job, tell: Callable[[str], object]) -> None:
     """Look at the job's file often, and ask SLURM ever more rarely."""
-    told, pause, due = "", FIRST_POLL_SECONDS, 0.0
+    told = ""
+    pause = FIRST_POLL_SECONDS
+    due = 0.0
     while not job.progress.has_results:
         if time.monotonic() >= due:
             if not job.is_active():
@@ -191,5 +195,6 @@ def _wait(job: Job, tell: Callable[[str], object]) -> None:
             if text != told:
                 tell(text)
                 told = text
-            due, pause = time.monotonic() + pause, min(1.1 * pause, MAX_POLL_SECONDS)
+            due = time.monotonic() + pause
+            pause = min(1.1 * pause, MAX_POLL_SECONDS)
         time.sleep(0.5)

@@ -16,7 +16,9 @@ class Budget:
     """Seconds that start to count now."""
 
     def __init__(self, seconds: float, clock: Callable[[], float] = time.monotonic) -> None:
-        self.seconds, self.clock, self._end = seconds, clock, clock() + seconds
+        self.seconds = seconds
+        self.clock = clock
+        self._end = clock() + seconds
 
     @property
     def left(self) -> float:

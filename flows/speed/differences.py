@@ -21,7 +21,8 @@ from quorumlab.sim_core.versions.version import Version, file_differences
 
 def differences(new: Subject, old: Subject) -> list[str]:
     """Return the model, the files and the defaults that have changed."""
-    before, after = old.loaded.checkout.version, new.loaded.checkout.version
+    before = old.loaded.checkout.version
+    after = new.loaded.checkout.version
     no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
     covered = {name: file for name, file in before.files.items() if name not in no_inputs}
     changes = file_differences(Version(**before.model_dump() | {"files": covered}), after)
@@ -61,11 +62,14 @@ def expect_own_files(new: Subject, old: Subject) -> None:
     Raises:
         UserError: the runs have reached them, so today's files would be compared with themselves.
     """
-    checkout, today = old.loaded.checkout, new.loaded.checkout.version.meanings
-    before, command = checkout.version, "" if old.is_python else old.settings.program
+    checkout = old.loaded.checkout
+    today = new.loaded.checkout.version.meanings
+    before = checkout.version
+    command = "" if old.is_python else old.settings.program
     named = {*before.named, *words_in(command), *command.split()}
     paths = {*old.read_outside, *filter(os.path.isabs, named)}
-    reached, project = {Path(os.path.realpath(path)) for path in paths}, checkout.project.resolve()
+    reached = {Path(os.path.realpath(path)) for path in paths}
+    project = checkout.project.resolve()
     changed = (name for name, was in before.meanings.items() if today.get(name) != was)
     if names := sorted(name for name in changed if project / name in reached):
         raise UserError(

@@ -19,11 +19,14 @@ from quorumlab.sim_core.user_models.speed import stacks
 from quorumlab.sim_core.user_models.speed.stacks import Share
 from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
 
-SAMPLES, SAMPLING_SECONDS = 3, 30.0
+SAMPLES = 3
+SAMPLING_SECONDS = 30.0
 """The times come from this many runs without a profiler, or from fewer once these seconds are over."""
 SHOWN = 8
-SMALLEST_SHARE, SMALLEST_BYTES = 0.005, 10 * 2**10
-NOTABLE_SHARE, NOTABLE_BYTES = 0.2, 2**20
+SMALLEST_SHARE = 0.005
+SMALLEST_BYTES = 10 * 2**10
+NOTABLE_SHARE = 0.2
+NOTABLE_BYTES = 2**20
 FEW_SAMPLES = 100
 COLLECT = "DataCollector.collect"
 
@@ -53,7 +56,8 @@ class Profile:
     @property
     def summary(self) -> str:
         """The time and memory of a run without a profiler."""
-        timing, run = self.timing, seconds_in_words(median(self.seconds))
+        timing = self.timing
+        run = seconds_in_words(median(self.seconds))
         text = f"{self.subject.name}: a run takes {run}, and {timing.peak_mb:,.0f} MiB at its peak."
         if not self.subject.is_python:
             return text
@@ -179,7 +183,8 @@ def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
         show(f"timing {', '.join(names)}")
         timers = time_functions(subject, names)
     turns = take_turns([subject], is_enough, show)
-    (timing,), (seconds,) = turns.timings, turns.warm or turns.cold
+    (timing,) = turns.timings
+    (seconds,) = turns.warm or turns.cold
     if not subject.is_python:
         return Profile(subject, timing, seconds)
     show("profiling time")

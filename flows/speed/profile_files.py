@@ -27,8 +27,11 @@ SHOWN_TYPES = 10
 
 def profile_files(profile: Profile) -> dict[str, str]:
     """Return the contents of a profile's files by name."""
-    name, time, memory = profile.subject.name, profile.time, profile.memory
-    sentences, sections = [profile.summary, *profile.advice()], profile.time_sections()
+    name = profile.subject.name
+    time = profile.time
+    memory = profile.memory
+    sentences = [profile.summary, *profile.advice()]
+    sections = profile.time_sections()
     graph = (
         "" if time is None else flame_graph(by_function(time.stacks), f"Time of {name}", percent)
     )
@@ -39,7 +42,8 @@ def profile_files(profile: Profile) -> dict[str, str]:
     }
     if graph:
         files[FLAME_GRAPH] = graph
-    held, sections = "", profile.memory_sections()
+    held = ""
+    sections = profile.memory_sections()
     if memory is not None:
         held = flame_graph(memory.peak, f"Memory of {name} at its peak", bytes_in_words)
         rows = [[f"{n:+,}", kind] for kind, n in memory.objects[:SHOWN_TYPES]]
@@ -88,7 +92,9 @@ def _page(title: str, sentences: Sequence[str], graph: str, sections: Sequence[S
 
 def _figures(profile: Profile) -> dict[str, Any]:
     """Return everything as numbers: shares of the time, and bytes."""
-    time, memory, steps = profile.time, profile.memory, profile.timing.steps
+    time = profile.time
+    memory = profile.memory
+    steps = profile.timing.steps
     found: dict[str, Any] = {
         "name": profile.subject.name,
         "timers": list(map(asdict, profile.timers)),

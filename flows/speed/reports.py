@@ -36,7 +36,8 @@ def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Ro
 
 def comparison_row(subject: Subject, speed: Speed, reference: str) -> Row:
     """Return today's figures at one point, with those of the reference under `against`."""
-    turns, change = speed.turns, speed.change
+    turns = speed.turns
+    change = speed.change
     new, old = (
         timing_row(subject, timing, seconds)
         for timing, seconds in zip(turns.timings, turns.warm or turns.cold, strict=True)

@@ -96,7 +96,8 @@ def subjects_of(
         UserError: a parameter is missing, or the version cannot be run any more.
     """
     runs = [_runs_of(plan, point) for point in points]
-    loaded_models, subjects = dict[Hashable, LoadedModel](), list[Subject]()
+    loaded_models = dict[Hashable, LoadedModel]()
+    subjects = list[Subject]()
     try:
         with planning_cache(workspace):
             for own in runs:
@@ -168,7 +169,8 @@ def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Ref
             f"the experiment {experiment.name} has no stored version of a model of your own",
             advice="Compare with a git revision, or with an experiment of your model",
         )
-    place, name = workspace.expanduser().absolute(), f"the experiment {experiment.name}"
+    place = workspace.expanduser().absolute()
+    name = f"the experiment {experiment.name}"
     programs = {moved_program(point["program"], place) for point in points}
     stored = Stored({name_of(point["program"]): point["frozen"] for point in points})
     if {_settings(own.pattern).program for own in plan.runs.by_point} <= programs:

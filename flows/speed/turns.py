@@ -26,7 +26,8 @@ def take_turns(
     """
     turns = turns or Turns(len(subjects))
     while not (turns.n and is_enough(turns)):
-        number, with_second = turns.n, turns.wants_second
+        number = turns.n
+        with_second = turns.wants_second
         order = list(zip(subjects, turns.samples, strict=True))
         for subject, samples in reversed(order) if number % 2 else order:
             show(f"sample {number + 1} of {subject.name} {subject.version_name}".rstrip())

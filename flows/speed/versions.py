@@ -30,7 +30,9 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.same_results import Mismatch, mismatches
 from quorumlab.sim_core.user_models.speed.timings import Turns
 
-MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
+MIN_PAIRS = 6
+USUAL_PAIRS = 10
+MAX_PAIRS = 40
 SHOWN = 3
 LOST_TABLES = ("table-too-large", "ragged-table", "tables-failed")
 NARROW = 1.12
@@ -93,7 +95,8 @@ def compare_speed(
         RunFailed: a run has failed.
         OutOfTime: there was no time for a single pair.
     """
-    shares_process, end = new.shares_process and old.shares_process, clock() + rule.seconds
+    shares_process = new.shares_process and old.shares_process
+    end = clock() + rule.seconds
 
     def is_enough(turns: Turns) -> bool:
         if rule.repeat is not None:
@@ -179,9 +182,11 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
     Raises:
         RunFailed: a run has failed.
     """
-    sameness, n_seeds = Sameness(), min(n_seeds, len(new.runs))
+    sameness = Sameness()
+    n_seeds = min(n_seeds, len(new.runs))
     while sameness.n_seeds < n_seeds and not sameness.found:
-        number, sameness.n_seeds = sameness.n_seeds, sameness.n_seeds + 1
+        number = sameness.n_seeds
+        sameness.n_seeds = sameness.n_seeds + 1
         show(f"results of seed {number + 1} of {n_seeds}, {new.name}")
         then, now = (each.results(number, keeps_all=True) for each in (old, new))
         differing, compared = mismatches(now, then)

@@ -111,14 +111,13 @@ def with_speed(
             label: ledger.experiment(night.speed_held.get(label, last.name)) or last
             for label in {run.label for run in records}
         }
-    run_seconds, night_seconds = (
-        sum(r.wall_seconds for r in records),
-        night.decided_at - tonight.created_at,
-    )
+    run_seconds = sum(r.wall_seconds for r in records)
+    night_seconds = night.decided_at - tonight.created_at
     seconds = seconds_for_timing(asked, run_seconds, night_seconds)
     if not seconds:
         return night
-    budget, found = Budget(seconds, clock), _Findings()
+    budget = Budget(seconds, clock)
+    found = _Findings()
     watch = _Watch(night, config, compose, references, budget, log, found)
     try:
         plan = plan_of(config, points)
@@ -306,7 +305,8 @@ def _publish(
         "study": night.study,
         "night": night.name,
     }
-    kept, folder = keep_report(report, workspace.folder), workspace.experiment(night.name)
+    kept = keep_report(report, workspace.folder)
+    folder = workspace.experiment(night.name)
     paths = _write(folder, found.files | {"benchmark.json": kept.read_text("utf-8")})
     publish_report(report, paths, workspace.folder, config.tracking, lambda text: log(text.plain))
 

@@ -44,7 +44,8 @@ def unreported_metrics(outcome: Outcome, session: Session) -> Iterator[str]:
 
 def closing_lines(outcome: Outcome) -> list[str]:
     """Return summary lines about run states, validation and worker utilisation."""
-    counts, records = outcome.counts, outcome.results.records
+    counts = outcome.counts
+    records = outcome.results.records
     validity = "ledger not validated"
     if outcome.validation is not None:
         unmet = (failure["expectation"] for failure in outcome.validation["failed"])

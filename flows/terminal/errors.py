@@ -23,7 +23,8 @@ def show_error(text: str) -> None:
 
 def wrapped(line: str, width: int) -> Iterator[str]:
     """Yield the parts of a long line. An indented line is source code, and stays whole."""
-    start, words = 0, [] if line.startswith(" ") else WORD.finditer(line)
+    start = 0
+    words = [] if line.startswith(" ") else WORD.finditer(line)
     for word in words:
         if word.end() - start > width and word.start() > start:
             yield line[start : word.start()].rstrip()

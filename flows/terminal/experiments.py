@@ -34,7 +34,9 @@ HEADINGS = (
 )
 OPTIONAL = ("steps done", "date", "commit", "points", "model", "runs")
 """What a narrow terminal leaves out, in this order."""
-UNLIMITED, MAX_SWEPT, MAX_VALUES = 1_000, 80, 3
+UNLIMITED = 1_000
+MAX_SWEPT = 80
+MAX_VALUES = 3
 
 
 def show_list(ledger: Ledger, console: Console) -> None:
@@ -60,7 +62,8 @@ def show_list(ledger: Ledger, console: Console) -> None:
 
 
 def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
-    counts, source = run_counts(ledger, experiment.name), source_of(experiment, ledger.workspace)
+    counts = run_counts(ledger, experiment.name)
+    source = source_of(experiment, ledger.workspace)
     return (
         experiment.name,
         state_of(ledger, experiment),

@@ -18,10 +18,14 @@ from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.text.escaping import for_terminal
 
-SCREEN_LINES, SCREEN_WIDTH = 40, 100
-TEXT_LINES, BLANK_LINES, FEWEST_STATEMENTS = 30, 2, 3
+SCREEN_LINES = 40
+SCREEN_WIDTH = 100
+TEXT_LINES = 30
+BLANK_LINES = 2
+FEWEST_STATEMENTS = 3
 """The lines of a screen besides its tables, and those of them that are around a table."""
-FEWEST_LINES, MOST_LINES = 8, 22
+FEWEST_LINES = 8
+MOST_LINES = 22
 """Of the table that shows an answer."""
 MAX_SENTENCES = 3
 MAX_CLAIMS = 5
@@ -61,7 +65,8 @@ def show_findings(
     With `most_text`, the last statements are left to the report, so that all but the tables has so many lines.
     With `has_heading`, the heading is printed even without statements.
     """
-    answer, glance = found.answer, found.glance
+    answer = found.answer
+    glance = found.glance
     with _narrowed(console, SCREEN_WIDTH if glance else console.width):
         heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
         below = [_warning(str(each), is_note=each.is_about_speed) for each in found.warnings]

@@ -52,8 +52,10 @@ from quorumlab.sim_core.text.messages import counted
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 
-MAX_BARS, MAX_CHANGES = 8, 6
-LINES_BELOW, LINES_OF_ERROR = 8, 3
+MAX_BARS = 8
+MAX_CHANGES = 6
+LINES_BELOW = 8
+LINES_OF_ERROR = 3
 """What follows the findings on the screen: the state, places and next steps; and why runs failed."""
 OF_TABLES = ("kept-as-text",)
 """Warnings that concern only those who read the runs' own tables. The report and `results.warnings` have them."""
@@ -103,12 +105,19 @@ class Terminal(ProgressListener):
         self._bar_of: dict[str, TaskID] = {}
         """By the label of the point."""
         self._stage: TaskID | None = None
-        self._n_runs = self._n_ended = self._n_failed = 0
+        self._n_runs = 0
+        self._n_ended = 0
+        self._n_failed = 0
         self._changes: Findings | None = None
-        self._done, self._total, self._tenth = 0, 1, 0
+        self._done = 0
+        self._total = 1
+        self._tenth = 0
         self._known_errors = set[str]()
-        self._has_answered = self._has_one_bar = False
-        self._n_points, self._next_table, self._explains = 0, (0, 0.0), explains
+        self._has_answered = False
+        self._has_one_bar = False
+        self._n_points = 0
+        self._next_table = (0, 0.0)
+        self._explains = explains
         self.display = _Display(
             TextColumn("{task.description}", justify="left"),
             BarColumn(bar_width=20),
@@ -145,7 +154,8 @@ class Terminal(ProgressListener):
         with self._lock:
             for bar in set(self._bar_of.values()):
                 self.display.remove_task(bar)
-            self._bar_of, self._n_points = {}, len(plan.labels)
+            self._bar_of = {}
+            self._n_points = len(plan.labels)
             counts = {runs.pattern.point: _counts(runs, committed) for runs in plan.runs.by_point}
             before, after = plan.steps_outside
             self._n_runs = plan.n_in_all or len(plan.runs)
@@ -223,7 +233,8 @@ class Terminal(ProgressListener):
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
         """Show the means above the bars after each tenth of the runs, from when each point can have one."""
-        (n_needed, due), began = self._next_table, time.monotonic()
+        (n_needed, due) = self._next_table
+        began = time.monotonic()
         n_first = max(self._n_runs / 10, min(self._n_points, self._n_runs / 2))
         is_due = began >= due and max(n_needed, n_first) <= self._n_ended < self._n_runs
         if is_due and self.is_live and self._n_runs <= MOST_PROVISIONAL_RUNS:

@@ -81,7 +81,8 @@ def _drawn(table: ReportTable) -> Table:
 
 def _shaded(drawn: Table, table: ReportTable) -> Table:
     known = [value / 2 for row in table.rows for value in row.values if not math.isnan(value)]
-    low, high = min(known, default=0.0), max(known, default=0.0)
+    low = min(known, default=0.0)
+    high = max(known, default=0.0)
 
     def cell(text: str, value: float = math.nan) -> Text:
         if math.isnan(value) or low == high:

@@ -57,7 +57,8 @@ class Bands:
         """Yield `lower` or `higher`, and the first and last step, where a band leaves out 0."""
         band = self.differences[label]
         sides = np.where(band.low > 0, "higher", np.where(band.high < 0, "lower", ""))
-        firsts, lasts = self.grid.firsts.tolist(), self.grid.lasts.tolist()
+        firsts = self.grid.firsts.tolist()
+        lasts = self.grid.lasts.tolist()
         for side, own in groupby(range(len(sides)), sides.item):
             places = list(own)
             if side:
@@ -77,7 +78,9 @@ def bands_of(
 
     `points` has all runs, and `independent` one curve for each seed or draw.
     """
-    percentiles, differences, base = {}, {}, independent.get(baseline, {})
+    percentiles = {}
+    differences = {}
+    base = independent.get(baseline, {})
     for label, runs in points.items():
         values = np.array(list(runs.values()))
         percentiles[label] = np.full((len(LEVELS), values.shape[1]), np.nan)

@@ -35,10 +35,13 @@ def rows_of_runs(workspace: Path, records: Sequence[RunRecord]) -> Iterator[tupl
     for number, run in enumerate(sorted(records, key=lambda run: run.replicate)):
         if run.state != State.FINISHED:
             continue
-        of_model, of_agents, settings = model.of(run), agents.of(run), _settings(run)
+        of_model = model.of(run)
+        of_agents = agents.of(run)
+        settings = _settings(run)
         steps = sorted({*of_model, *of_agents}) or [run.steps]
         metrics = {} if of_model or of_agents else _results(run, settings)
-        every, last = run.config.get("collect", {}).get("every") or 0, max(of_agents, default=0)
+        every = run.config.get("collect", {}).get("every") or 0
+        last = max(of_agents, default=0)
         if every > 1 and any(step < last and step not in of_agents for step in of_model):
             raise UserError(
                 "the tables of the model and of its agents have kept different steps, so their rows "

@@ -92,10 +92,13 @@ def course_of(values: Values, steps: Values | None = None) -> Course | None:
     places = np.flatnonzero(np.isfinite(values))
     if not len(places):
         return None
-    values, at = values[places], places if steps is None else steps[places]
+    values = values[places]
+    at = places if steps is None else steps[places]
     scale = scale_of(values)
     scaled = values / scale
-    pattern, drift, end_height = Pattern.CONSTANT, 0.0, 0.0
+    pattern = Pattern.CONSTANT
+    drift = 0.0
+    end_height = 0.0
     if not is_constant(scaled):
         half = len(scaled) // 2
         pattern = _pattern_of(scaled)
@@ -132,7 +135,8 @@ def _pattern_of(values: Values) -> Pattern:
 
 def _is_pulse(values: Values) -> bool:
     """Return whether a series makes one excursion upwards, and has come at least half way back."""
-    start, peak = values[0], values.max()
+    start = values[0]
+    peak = values.max()
     ending = values[-max(1, len(values) // 10) :]
     if peak - start <= np.ptp(values) / 2 or ending.max() > (start + peak) / 2:
         return False
@@ -146,5 +150,6 @@ def _is_pulse(values: Values) -> bool:
 def n_swings(values: Values) -> int:
     """Count the passages between the lowest and the highest third of the range."""
     third = np.ptp(values) / 3
-    is_high, is_low = values > values.max() - third, values < values.min() + third
+    is_high = values > values.max() - third
+    is_low = values < values.min() + third
     return int(np.count_nonzero(np.diff(is_high[is_high | is_low])))

@@ -109,25 +109,26 @@ def _split(
     columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
     if steps.empty or not columns:
         return
-    owners, step = (
-        [steps[name].array for name in ("label", "run_id")],
-        steps["step"].to_numpy(np.intp),
-    )
+    owners = [steps[name].array for name in ("label", "run_id")]
+    step = steps["step"].to_numpy(np.intp)
     is_first = np.zeros(len(steps), dtype=bool)
     is_first[0] = True
     for owner in owners:
         is_first[1:] |= np.asarray(owner[1:] != owner[:-1], dtype=bool)
-    run, starts = np.cumsum(is_first) - 1, np.flatnonzero(is_first)
+    run = np.cumsum(is_first) - 1
+    starts = np.flatnonzero(is_first)
     has_any = ~np.isnan(next(iter(columns.values())))
     if not has_any.all():
         has_any = steps[names].notna().any(axis=1).to_numpy()
     lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
     keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
-    found, bounds = [known.get(key) for key in keys], [*starts.tolist(), len(steps)]
+    found = [known.get(key) for key in keys]
+    bounds = [*starts.tolist(), len(steps)]
     for group, together in groupby(enumerate(found), key=lambda pair: pair[1] and pair[1][0]):
         if group is not None:
             own = {number: pair[1] for number, pair in together if pair is not None}
-            first, rows = min(own), slice(bounds[min(own)], bounds[max(own) + 1])
+            first = min(own)
+            rows = slice(bounds[min(own)], bounds[max(own) + 1])
             spans = np.array([_stand_in(record, lengths[n]) for n, record in own.items()])
             values = {name: column[rows] for name, column in columns.items()}
             yield _Runs(group, names, values, (run[rows] - first, step[rows]), *spans.T)
@@ -199,7 +200,8 @@ def point_curves(
     runs: dict[str, list[RunRecord]] = {}
     for record in records:
         runs.setdefault(record.label, []).append(record)
-    labels, groups = list(runs), list(runs.values())
+    labels = list(runs)
+    groups = list(runs.values())
     points = dict(sum_groups(steps_of, groups, choose, largest))
     charts = [
         (name, own)

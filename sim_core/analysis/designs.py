@@ -98,7 +98,8 @@ def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
     The same design and seed give the same rows on every machine. Adding samples keeps the existing
     rows, except in a Latin hypercube, whose strata get narrower.
     """
-    names, n = list(design.factors), design.samples
+    names = list(design.factors)
+    n = design.samples
     problem = salib_problem(names)
     seed %= 2**31  # SALib rejects larger seeds
     with warnings.catch_warnings():  # the docs already recommend a power of two
@@ -131,7 +132,8 @@ def shared_seed_advice(config: Mapping[str, Any]) -> str:
 
 def shared_seed_doubt(config: Mapping[str, Any]) -> Doubt | None:
     """Warn if stored settings sample many points, and give them all one and the same seed."""
-    design, section = config.get("design", {}), config.get("experiment", {})
+    design = config.get("design", {})
+    section = config.get("experiment", {})
     is_sampled = design.get("kind") in ("random", "latin_hypercube", "sobol")
     is_single = section.get("replicates") == 1 and not section.get("until")
     is_exact = config.get("comparison", {}).get("deterministic")

@@ -169,12 +169,14 @@ def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.
 
 
 def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
-    first = n_values = 0
+    first = 0
+    n_values = 0
     for end, record in enumerate(records, 1):
         n_values += max(record.ledger_rows, VALUES_PER_STEP * record.horizon)
         if n_values >= VALUES_AT_ONCE or end in (first + RUNS_AT_ONCE, len(records)):
             yield records[first:end]
-            first, n_values = end, 0
+            first = end
+            n_values = 0
 
 
 def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.DataFrame:
@@ -187,7 +189,8 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     own = OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))
     if own is not None:
         return own[own["step"] < own["run"].map(horizons)]
-    numbers, lengths = list[int](), list[int]()
+    numbers = list[int]()
+    lengths = list[int]()
     found: dict[str, array[float]] = {}
     n_rows = 0
     for run, series in read_series(ledger, horizons):

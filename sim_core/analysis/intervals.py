@@ -24,8 +24,9 @@ CONFIDENCE = 0.95
 ROUNDING = 1e-9
 """A half-width below this fraction of the mean is treated as rounding error."""
 MAX_DIGITS = 8
-SMALLEST_PLAIN, LARGEST_PLAIN = 1e-6, 1e15
-"""Numbers outside this range are written with an exponent."""
+# Numbers outside this range are written with an exponent.
+SMALLEST_PLAIN = 1e-6
+LARGEST_PLAIN = 1e15
 
 
 @dataclass(frozen=True)
@@ -193,7 +194,8 @@ def point_intervals(
 ) -> list[dict[str, Interval]]:
     """Return, per point, the interval of some metrics over its finished runs; by default, of all."""
     has_draws = bool(records) and all(record.drawn for record in records)
-    names, records = metric_names(records) if names is None else names, per_draw(records)
+    names = metric_names(records) if names is None else names
+    records = per_draw(records)
     every = finished_metrics(records, labels)
     points: list[dict[str, Interval]] = [{} for _ in every]
     for name in names:

@@ -140,7 +140,8 @@ class _Treated(NamedTuple):
 
     @classmethod
     def of(cls, run: RunRecord) -> _Treated:
-        identity, step = _identity(run), change_step(run)
+        identity = _identity(run)
+        step = change_step(run)
         model = StoredWarmUps.of(stored_model(run.config["model"]))
         start = canonical_json([model.warm_up_of(identity).settings, run.pairing, run.horizon])
         changes = {}
@@ -178,7 +179,8 @@ def _differ(one: _Treated, other: _Treated) -> bool:
     """Return whether two runs have different results. A metric that only repeats an attribute is none."""
     echoes = {name.rpartition(".")[2].lower() for name in (*one.changes, *other.changes)}
     ignored = {*RESOURCES, COST} if one.run.meanings.has_cost else {*RESOURCES}
-    a, b = one.run, other.run
+    a = one.run
+    b = other.run
     for name in {*a.metrics, *b.metrics} - ignored:
         if name.rpartition(".")[2].lower() in echoes and _is_echo(name, one, other):
             continue

@@ -46,7 +46,8 @@ def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
         return False
     if metric != COST:
         return True
-    runs, points = [r for r in records if _has_value(r, COST)], dict[str, list[RunRecord]]()
+    runs = [r for r in records if _has_value(r, COST)]
+    points = dict[str, list[RunRecord]]()
     for run in runs:
         points.setdefault(run.label, []).append(run)
     means = sorted(_mean(own, COST) for own in points.values())

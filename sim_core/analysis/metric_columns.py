@@ -30,7 +30,8 @@ class _Row(RunMetrics):
     __slots__ = ("_columns", "_row")
 
     def __init__(self, columns: Mapping[str, array[float]], row: int) -> None:
-        self._columns, self._row = columns, row
+        self._columns = columns
+        self._row = row
 
     def __getitem__(self, name: str) -> float | None:
         value = self._columns[name][self._row]
@@ -85,7 +86,8 @@ class MetricColumns:
         names = tuple(metrics)
         columns, row = self._open.get(names, ({}, ROWS))
         if row == ROWS:
-            columns, row = {name: array("d") for name in names}, 0
+            columns = {name: array("d") for name in names}
+            row = 0
         for column, value in zip(columns.values(), metrics.values(), strict=True):
             column.append(math.nan if value is None else value)
         self._open[names] = columns, row + 1

@@ -42,7 +42,8 @@ from quorumlab.sim_core.text.messages import shown, similar_names
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
 
-TAKEN, UNDEFINED = "outcome-name-taken", "outcome-undefined"
+TAKEN = "outcome-name-taken"
+UNDEFINED = "outcome-undefined"
 UNSEEN = "outcome-unseen"
 SHARE = re.compile(r"([\w. ]+)=[^=()\[\]]+")
 STEPS = "simulation.steps"

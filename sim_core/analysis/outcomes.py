@@ -99,7 +99,8 @@ def with_outcomes(
     the metrics that the user has put there do not. The `kept` outcomes are those of an earlier choice.
     They come first, whatever the runs do now.
     """
-    meanings, known = meanings_of(runs), metric_names(runs)
+    meanings = meanings_of(runs)
+    known = metric_names(runs)
     finished = [run for run in runs if run.state == State.FINISHED]
     if meanings.defined:
         given = [Outcome(name, name, is_given=True) for name in meanings.defined if name in known]
@@ -109,7 +110,8 @@ def with_outcomes(
     metrics = [name for name in metrics if name not in coded or meanings.is_asked_for(name)]
     shares = {each.name: Proposal([each], []) for each in share_outcomes(finished)}
     if LENGTH not in known and any(_have_unequal_ends(finished, metric) for metric in metrics):
-        metrics, named_by_us = [*metrics, LENGTH], [*named_by_us, LENGTH]
+        metrics = [*metrics, LENGTH]
+        named_by_us = [*named_by_us, LENGTH]
     chooser = _Chooser(finished, meanings, metrics, named_by_us)
     if not finished or not (shares or coded or any(map(chooser.is_open, metrics))):
         return list(runs)
@@ -119,7 +121,8 @@ def with_outcomes(
     names += [each.name for each in kept]
     wanted = [name for name in dict.fromkeys(names) if name not in known]
     if wanted:
-        columns, pairs = MetricColumns(), zip(values, evaluate(wanted), strict=True)
+        columns = MetricColumns()
+        pairs = zip(values, evaluate(wanted), strict=True)
         values = [columns.add({**stored, **evaluated}) for stored, evaluated in pairs]
     table = _Table(finished, list(compress(values, (r.state == State.FINISHED for r in runs))))
     if LENGTH not in known and LENGTH in proposals and len({*table.values(LENGTH)}) == 1:
@@ -156,7 +159,8 @@ def _have_unequal_ends(runs: Sequence[RunRecord], metric: str) -> bool:
 
 def suggestions(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[Outcome]:
     """Yield a better outcome for each metric that is its last value only because the user named it."""
-    meanings, described = meanings_of(runs), {metric for run in runs for metric in run.courses}
+    meanings = meanings_of(runs)
+    described = {metric for run in runs for metric in run.courses}
     chooser = _Chooser([run for run in runs if run.state == State.FINISHED], meanings)
     for metric in metrics:
         outcome = meanings.outcome(metric)
@@ -170,7 +174,8 @@ class _Table:
     """The values of the finished runs."""
 
     def __init__(self, runs: Sequence[RunRecord], metrics: Sequence[RunMetrics]) -> None:
-        self.runs, self.metrics = runs, metrics
+        self.runs = runs
+        self.metrics = metrics
         self.names = dict.fromkeys(chain.from_iterable(metrics))
         self._events: dict[str, Threshold] = {}
         self._values: dict[str, Values] = {}
@@ -191,7 +196,8 @@ class _Table:
         """Add a metric that follows from another, such as `length<100`, and return its name."""
         event = parse_threshold(name)
         assert event is not None
-        self._events[name], self.names[name] = event, None
+        self._events[name] = event
+        self.names[name] = None
         self._values.pop(name, None)
         return name
 
@@ -214,7 +220,8 @@ class _Chooser:
         named_by_us: Collection[str] = (),
     ) -> None:
         self._named_by_us = named_by_us
-        self._meanings, self._metrics = meanings, metrics
+        self._meanings = meanings
+        self._metrics = metrics
         self.series = Proposer(runs)
 
     def is_open(self, metric: str) -> bool:
@@ -254,7 +261,8 @@ class _Chooser:
     def _of_early_ends(self, table: _Table) -> Iterator[Outcome]:
         """Yield the share of runs that end early, if some do and others reach the limit."""
         lengths = table.values(LENGTH)
-        limit, is_table = np.nanmax(lengths), self.series.is_table
+        limit = np.nanmax(lengths)
+        is_table = self.series.is_table
         pairs = zip(table.runs, table.metrics, strict=True)
         is_ours = all(own.get(LENGTH) == run.details.get(LENGTH) for run, own in pairs)
         has_limit = (lengths == limit).sum() > 1 if is_table else self.series.horizons == {limit}
@@ -318,7 +326,8 @@ class _Chooser:
 
     def _of_gaps(self, outcome: Outcome, table: _Table) -> Iterator[Outcome]:
         """Yield the share of runs without a value, if it is notable and not decided by the point alone."""
-        metric, names = outcome.metric, [outcome.name]
+        metric = outcome.metric
+        names = [outcome.name]
         # A series that breaks off for good, as by an overflow, still has a mean and a peak.
         if not any(course.has_gaps for course in self.series.courses.get(metric, ())):
             names.append(metric)

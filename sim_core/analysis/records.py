@@ -118,7 +118,8 @@ class RunRecord:
 
     def __post_init__(self) -> None:
         """Move stored warnings to `caveats`, and leave their sentences in `details`."""
-        warnings, doubts = self.details.get("warnings", ()), self.details.get("doubts", {})
+        warnings = self.details.get("warnings", ())
+        doubts = self.details.get("doubts", {})
         if not (warnings or doubts) or any(self.caveats):
             return
         caveats, sentences = _read_warnings(json.dumps([warnings, doubts]))
@@ -189,7 +190,8 @@ def with_metrics(
     records: Iterable[RunRecord], more: Callable[[RunRecord], RunMetrics]
 ) -> list[RunRecord]:
     """Return the runs, each with the further metrics that a function gives for it."""
-    columns, found = MetricColumns(), []
+    columns = MetricColumns()
+    found = []
     for record in records:
         added = more(record)
         if added:

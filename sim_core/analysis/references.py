@@ -134,7 +134,8 @@ def _rules_out_a_loss(c: Comparison) -> bool:
         return loss_of(c) <= margin
     if c.n_undefined or c.verdict == Verdict.INCOMPLETE:  # the missing runs could be the bad ones
         return False
-    low, high = c.found.ci_low, c.found.ci_high
+    low = c.found.ci_low
+    high = c.found.ci_high
     if low is None or high is None:
         return False
     return (-low if c.meaning.better == Direction.HIGHER else high) <= margin

@@ -43,8 +43,9 @@ NUMBERED = re.compile(r"p\d+(_.*)?")
 """A label that only counts the points of a design."""
 NO_DIRECTION = "Metrics that have no direction, and so are never worse"
 OTHER_UNITS = "Not compared, because their declared unit has changed"
-OVERALL, OVERALL_LEVEL = "the mean of all points", 0.2
-"""The mean of all points is tested at this share of alpha, so that it adds few false findings."""
+# The mean of all points is tested at this share of alpha, so that it adds few false findings.
+OVERALL = "the mean of all points"
+OVERALL_LEVEL = 0.2
 
 
 class Older(NamedTuple):
@@ -157,7 +158,9 @@ def compare_versions(
     Raises:
         UserError: a smallest effect names an unknown metric.
     """
-    meanings, known, least = meanings_of(after), metric_names([*after, *before]), question.smallest
+    meanings = meanings_of(after)
+    known = metric_names([*after, *before])
+    least = question.smallest
     expect_known("metric", [*least.absolute, *least.shares], known)
     then = meanings_of(before)
     units = {name: (then.of(name).unit, meanings.of(name).unit) for name in known}
@@ -177,8 +180,10 @@ def compare_versions(
         smallest=least,
         is_deterministic=question.is_deterministic,
     )
-    old, new = _by_label(before), _by_label(after)
-    partners, asked = same_points(before, after, is_design=is_design), directed(question.metrics)
+    old = _by_label(before)
+    new = _by_label(after)
+    partners = same_points(before, after, is_design=is_design)
+    asked = directed(question.metrics)
     pairs = {
         label: _Point(old[was], new[label], (older or {}).get(was, {}))
         for label, was in partners.items()
@@ -257,7 +262,8 @@ def same_points(
 
 def _compared(pairs: Mapping[str, _Point], question: Question) -> tuple[Comparison, ...]:
     records: list[RunRecord] = []
-    places, asked = [], directed(question.metrics)
+    places = []
+    asked = directed(question.metrics)
     for label, point in pairs.items():
         both = defined(point.was) & defined(point.now)
         baselines = {f"{label} before": point.was}

@@ -68,7 +68,9 @@ class ExperimentResults:
         points: list[dict[str, Interval]] | None = None,
     ) -> None:
         """Pass the intervals of the `points` if they are known."""
-        self.records, self.point_descriptions, self._ledger = records, point_descriptions, ledger
+        self.records = records
+        self.point_descriptions = point_descriptions
+        self._ledger = ledger
         self.points = points or point_intervals(records, self.labels)
         self.meanings = meanings_of(records)
 

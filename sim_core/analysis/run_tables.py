@@ -57,7 +57,9 @@ class RunTables:
         Raises:
             UserError: no run has such a table.
         """
-        self.name, self.parts, self.lacking = name, list[Part](), list[RunRecord]()
+        self.name = name
+        self.parts = list[Part]()
+        self.lacking = list[RunRecord]()
         self.empty: list[RunRecord] = []
         """Runs that gave an empty list in its place."""
         files = RunFiles(workspace)
@@ -146,7 +148,8 @@ class RunTables:
         Raises:
             UserError: there is no such column, or the table has no steps.
         """
-        has_steps, own = self.parts[0].stored.last_step is not None, self.schema.names[1:]
+        has_steps = self.parts[0].stored.last_step is not None
+        own = self.schema.names[1:]
         expect_known("column", columns or (), [*own, *self.of_runs])
         if steps is not None and not has_steps:
             raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
@@ -170,7 +173,8 @@ class RunTables:
 
 
 def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:
-    place, groups = file.schema.names.index("step"), []
+    place = file.schema.names.index("step")
+    groups = []
     for number in range(file.num_row_groups):
         ends = file.metadata.row_group(number).column(place).statistics
         if ends is None or ((ends.min <= steps) & (steps <= ends.max)).any():

@@ -49,7 +49,8 @@ class RunningSums:
         """Whether any run has the step, and whether any has a value at it."""
         self._finals: list[Values] = []
         """Rows of a final value, the first step that it stands in for, and the end of those."""
-        self._are_events = self._is_never_negative = True
+        self._are_events = True
+        self._is_never_negative = True
 
     @property
     def has_value(self) -> Flags:
@@ -95,8 +96,10 @@ class RunningSums:
 
     def carry(self, is_recorded: Flags) -> bool:
         """Count final values at the later steps that are recorded; return whether there are any."""
-        steps, finals = np.arange(len(is_recorded)), np.concatenate(self._finals)
-        finals, at_once = finals[finals[:, 1] < len(steps)], 1 + CARRIED_AT_ONCE // len(steps)
+        steps = np.arange(len(is_recorded))
+        finals = np.concatenate(self._finals)
+        finals = finals[finals[:, 1] < len(steps)]
+        at_once = 1 + CARRIED_AT_ONCE // len(steps)
         is_carried = False
         for start in range(0, len(finals), at_once):
             final, first, end = finals[start : start + at_once].T[:, :, np.newaxis]
@@ -123,8 +126,10 @@ class SpanSums:
 
     def __init__(self, whole: Curve, is_recorded: Flags, most: int, largest: float) -> None:
         """Prepare to shorten a curve to `most` values, given its `recorded_steps`."""
-        self._spans, self._is_recorded = Spans.of(len(is_recorded), most), is_recorded
-        self._sums, self._largest = RunningSums(largest), largest
+        self._spans = Spans.of(len(is_recorded), most)
+        self._is_recorded = is_recorded
+        self._sums = RunningSums(largest)
+        self._largest = largest
         self._traits = whole.is_carried, whole.are_events, whole.is_never_negative
 
     def add(self, values: Values, lengths: Values, ends: Values) -> None:
@@ -146,7 +151,8 @@ class SpanSums:
 
     def curve(self) -> Curve:
         """Return the curve. Each mean stands in the middle of the steps that have a value."""
-        spans, found = self._spans, self._sums.curve(is_carried=self._traits[0])
+        spans = self._spans
+        found = self._sums.curve(is_carried=self._traits[0])
         middles = spans.means(np.where(self._is_recorded, np.arange(spans.n_steps), np.nan))
         steps = np.where(np.isnan(middles), spans.middles, middles).astype(np.intp)[found.steps]
         return Curve(steps, found.n, found.mean, found.sd, *self._traits, spans.width)

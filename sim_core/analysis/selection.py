@@ -74,8 +74,10 @@ def select_best(scores: Sequence[Mapping[int, float]], race: Race) -> Selection:
     >>> select_best(scores, Race("score", within=1, batch=3, maximum=100))
     Selection(counts=[3, 6, 6], remaining=[1, 2], waiting=[1, 2])
     """
-    n, remaining = max(2, race.batch), list(range(len(scores)))
-    n_first, counts = n, [n] * len(scores)
+    n = max(2, race.batch)
+    remaining = list(range(len(scores)))
+    n_first = n
+    counts = [n] * len(scores)
     series = list(map(_without_gaps, scores))
     while not (waiting := [point for point in remaining if len(series[point]) < n]):
         remaining = [point for point in remaining if np.isfinite(series[point][:n]).all()]
@@ -98,16 +100,20 @@ def _without_gaps(scores: Mapping[int, float]) -> Values:
 
 def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray[np.bool_]:
     """Return which of the points `[k, n]` no other leads by more than their allowance."""
-    n, scale = values.shape[1], scale_of(values)
+    n = values.shape[1]
+    scale = scale_of(values)
     is_binary = are_events(np.abs(values).flat)
-    values, within = values / scale, race.within / scale
+    values = values / scale
+    within = race.within / scale
     h_squared = (n_first - 1) * (math.pow(2 * race.alpha / (n_points - 1), -2 / (n_first - 1)) - 1)
-    means, stays = values.mean(axis=1), np.full(len(values), True)
+    means = values.mean(axis=1)
+    stays = np.full(len(values), True)
     is_flat = np.array([is_constant(row) for row in values])
     order = np.argsort(-means, kind="stable")
     for place, point in enumerate(order[1:], 1):
         ahead = order[:place]
-        gaps, lead = values[ahead] - values[point], means[ahead] - means[point]
+        gaps = values[ahead] - values[point]
+        lead = means[ahead] - means[point]
         variance = gaps[:, :n_first].var(axis=1, ddof=1)
         # The first round may have missed an event. Later rounds then tell its variance.
         is_unknown = is_binary | (variance <= ROUNDING**2)

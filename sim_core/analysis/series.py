@@ -40,10 +40,16 @@ from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
-FEWEST_RUNS, MOST_RUNS, VALUES_OF_RUNS = 50, 1_000, 50_000
-"""Series are read for as many runs at once as have so many values, within these bounds."""
-FEWEST_COURSES, MOST_COURSES, VALUES_OF_COURSES = 24, 120, 100_000
-"""Courses are read for a sample of the runs: as many as have so many values, within these bounds."""
+# Series are read for as many runs at once as have so many values, within these bounds.
+FEWEST_RUNS = 50
+MOST_RUNS = 1_000
+VALUES_OF_RUNS = 50_000
+
+# Courses are read for a sample of the runs: as many as have so many values, within these bounds.
+FEWEST_COURSES = 24
+MOST_COURSES = 120
+VALUES_OF_COURSES = 100_000
+
 MAX_WITH_COURSES = 60
 """This many metrics get courses. Any further ones stand for their last value."""
 
@@ -229,7 +235,8 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     ended = [record for record in records if record.metrics]
     if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
         return list(records)
-    meanings, known = meanings_of(records), metric_names(ended)
+    meanings = meanings_of(records)
+    known = metric_names(ended)
     shown = [*meanings.main(known), *meanings.beyond_limit(known)][:MAX_WITH_COURSES]
     n_values = len(shown) * max(record.horizon for record in ended)
     n_runs = min(MOST_COURSES, max(FEWEST_COURSES, VALUES_OF_COURSES // max(n_values, 1)))
@@ -239,7 +246,9 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     if not names:
         return list(records)
     courses: dict[int, dict[str, Course]] = {}
-    others, with_steps, start = set[str](), set[str](), first_change(ended)
+    others = set[str]()
+    with_steps = set[str]()
+    start = first_change(ended)
     for record, series in series_of(ledger, sample, set(names.values())):
         own = courses[record.number] = {}
         for name, key in names.items():

@@ -208,7 +208,8 @@ def _mean(metric: str, window: str, span: str) -> Outcome:
 
 def _of_pulse(metric: str, start: int) -> tuple[Outcome, Outcome]:
     series, named, since = _from_step(metric, start)
-    height, time = f"the peak of {named}", f"the time to the peak of {named}"
+    height = f"the peak of {named}"
+    time = f"the time to the peak of {named}"
     return (
         Outcome(f"max({series})", metric, Statistic.PEAK, height, f"peak{since}"),
         Outcome(f"argmax({series})", metric, Statistic.PEAK_TIME, time, f"step of the peak{since}"),
@@ -217,7 +218,8 @@ def _of_pulse(metric: str, start: int) -> tuple[Outcome, Outcome]:
 
 def _of_dip(metric: str, start: int) -> tuple[Outcome, Outcome]:
     series, named, since = _from_step(metric, start)
-    depth, time = f"the lowest value of {named}", f"the time to the lowest value of {named}"
+    depth = f"the lowest value of {named}"
+    time = f"the time to the lowest value of {named}"
     when = f"step of the lowest value{since}"
     return (
         Outcome(f"min({series})", metric, Statistic.LOW, depth, f"lowest value{since}"),

@@ -47,7 +47,8 @@ class Spans(NamedTuple):
         """
         if self.width == 1:
             return values
-        is_known, firsts = ~np.isnan(values), self.firsts
+        is_known = ~np.isnan(values)
+        firsts = self.firsts
         with np.errstate(over="ignore", invalid="ignore"):  # such spans become gaps
             sums = np.add.reduceat(np.where(is_known, values, 0.0), firsts, axis=-1)
             means: Values = sums / np.add.reduceat(is_known, firsts, axis=-1, dtype=np.intp)
@@ -64,6 +65,7 @@ def mean_samples(samples: pd.DataFrame, most: int) -> tuple[pd.DataFrame, list[s
 
     Numbers are means of spans of rows. The index and other columns are those of the middle row.
     """
-    spans, numbers = Spans.of(len(samples), most), samples.select_dtypes("number")
+    spans = Spans.of(len(samples), most)
+    numbers = samples.select_dtypes("number")
     means = {str(name): spans.means(column.to_numpy("float64")) for name, column in numbers.items()}
     return samples.iloc[spans.middles].assign(**means), span_notes(spans.width, "samples")

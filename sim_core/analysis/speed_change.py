@@ -60,10 +60,8 @@ class Change:
         return f"{text} ({min(low, high):,.{digits}f} to {max(low, high):,.{digits}f})"
 
     def __str__(self) -> str:
-        share, samples = (
-            f"{100 * self.threshold:g} %",
-            "sample is" if self.n == 1 else "samples are",
-        )
+        share = f"{100 * self.threshold:g} %"
+        samples = "sample is" if self.n == 1 else "samples are"
         return {
             Verdict.FASTER: self.figures,
             Verdict.SLOWER: f"slower: it takes {self.figures}",

@@ -28,7 +28,8 @@ class Growth:
         mean = self.exponent.mean or 0.0
         text = f"Time grows with {self.key} to the power of {_in_words(self.exponent)}"
         text += f": twice the size takes {2**mean:.1f} times as long."
-        low, high = self.last.ci_low, self.last.ci_high
+        low = self.last.ci_low
+        high = self.last.ci_high
         if low is not None and high is not None and not low - BENT < mean < high + BENT:
             text += (
                 f" From {self.sizes[-2]:g} to {self.sizes[-1]:g} the power is "
@@ -61,7 +62,8 @@ def growth_of(
     if len(sizes) < len(given) or min(sizes) <= 0 or max(sizes) < MIN_RANGE * min(sizes):
         return None
     order = np.argsort(sizes)
-    x, y = np.log(sizes)[order], np.log(times)[order]
+    x = np.log(sizes)[order]
+    y = np.log(times)[order]
 
     def slopes(part: slice) -> Interval:
         found = np.polyfit(x[part], y[part], 1)[0].round(12)

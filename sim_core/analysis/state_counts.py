@@ -55,7 +55,8 @@ def summaries_of_codes(runs: Sequence[RunRecord]) -> set[str]:
 
 def unseen_counts(runs: Sequence[RunRecord], names: Iterable[str]) -> list[str]:
     """Return the names that count a state which no agent has had. One that is nearly a state is a mistake."""
-    every, known = _all_states(runs), count_names(runs)
+    every = _all_states(runs)
+    known = count_names(runs)
     pairs = ((name, *name.rpartition(".")[::2]) for name in names if name not in known)
     return [
         name

@@ -46,7 +46,8 @@ def _write(
 ) -> bool:
     """Write tables until one has other columns; return whether all are written."""
     swept = swept_settings(records, schema.names)
-    (settings,), labels = _tables([swept]), pa.array(swept.index, pa.large_string())
+    (settings,) = _tables([swept])
+    labels = pa.array(swept.index, pa.large_string())
 
     def with_settings(steps: pa.Table) -> pa.Table:
         points = pc.index_in(steps["label"].cast(labels.type), labels)

@@ -19,7 +19,10 @@ from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.ledger.store import Ledger
 
-MAX_SERIES, MAX_POINTS, MAX_STEPS, FEWEST_STEPS = 3, 8, 1_000, 50
+MAX_SERIES = 3
+MAX_POINTS = 8
+MAX_STEPS = 1_000
+FEWEST_STEPS = 50
 MAX_VALUES = 5_000_000
 """The most values of one series in memory. Beyond that, spans of steps are averaged; all runs are
 always used.
@@ -36,7 +39,8 @@ def with_bands(
     ranked = (c.point for c in sorted(report.comparisons, key=by_p_value))
     labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
     runs = [record for record in records if record.state == "finished" and record.label in labels]
-    stored, has_cost = stored_series(ledger, runs[:MAX_POINTS]), meanings_of(records).has_cost
+    stored = stored_series(ledger, runs[:MAX_POINTS])
+    has_cost = meanings_of(records).has_cost
     metrics = [*(c.metric for c in report.comparisons), *report.means]
     behind = dict.fromkeys(series_behind(m, stored, has_cost=has_cost) for m in metrics)
     found = (
@@ -70,10 +74,8 @@ def read_bands(
     Runs that stopped early keep their final value, and counts are cumulative. The seeds of one draw
     count as one pair.
     """
-    key, is_count = (
-        stored_series(ledger, runs[:MAX_POINTS])[name],
-        meanings_of(runs).of(name).is_count,
-    )
+    key = stored_series(ledger, runs[:MAX_POINTS])[name]
+    is_count = meanings_of(runs).of(name).is_count
     most = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
     n_steps = max(run.horizon for run in runs)
     if n_steps == 1:  # a function's lists may have any length

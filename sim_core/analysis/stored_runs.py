@@ -101,7 +101,8 @@ def run_records(
     if experiment is None or not rows:
         return []
     comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))
-    weights, settings = comparison.cost, named_metrics(experiment.config)
+    weights = comparison.cost
+    settings = named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")
     has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
     named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
@@ -176,11 +177,17 @@ class _RecordMaker:
         meanings: Meanings,
         comparison: ComparisonConfig,
     ) -> None:
-        self._experiment, self._labels, self._values = experiment, labels, values
-        self._executions, self._units, self._meanings = executions, units, meanings
+        self._experiment = experiment
+        self._labels = labels
+        self._values = values
+        self._executions = executions
+        self._units = units
+        self._meanings = meanings
         self._is_deterministic = comparison.deterministic
-        config, model = experiment.config, stored_model(experiment.config["model"])
-        self._provenance, self._seeded = Provenance.of(model), SingleSeed.of(model)
+        config = experiment.config
+        model = stored_model(experiment.config["model"])
+        self._provenance = Provenance.of(model)
+        self._seeded = SingleSeed.of(model)
         self._seeds_per_draw = config.get("uncertainty", {}).get("seeds", 1)
         self._has_given_seeds = bool(config.get("experiment", {}).get("seeds"))
         self._columns = MetricColumns()
@@ -200,8 +207,10 @@ class _RecordMaker:
 
     def record(self, row: RunRow, ledger_rows: int) -> RunRecord:
         """Return the record of a run that has so many rows in the ledger."""
-        executed, point = self._executions.get(row.run_key, REUSED), self._of_point(row)
-        drawn, scales = row.config.get(DRAWN), self._units.scales(row)
+        executed = self._executions.get(row.run_key, REUSED)
+        point = self._of_point(row)
+        drawn = row.config.get(DRAWN)
+        scales = self._units.scales(row)
         timed_by = row.first_timed_by, row.timed_by
         return RunRecord(
             run_id=row.run_key,
@@ -270,7 +279,8 @@ def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.ledger.run_queries import has_run, may_have_detail
 
-    first, rows = ledger.experiment(names[0]), list[RunRow]()
+    first = ledger.experiment(names[0])
+    rows = list[RunRow]()
     if any(has_run(ledger, name, may_have_detail(UNITS)) for name in names):
         rows = [row for name in names for row in ledger.runs_of(name)]
     return common_units(rows, _declared(first, rows[0]) if first and rows else {})
@@ -278,7 +288,8 @@ def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
 
 def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
     """Yield the warnings about a whole experiment, and those that its uncertain inputs came with."""
-    name, config = experiment.name, experiment.config
+    name = experiment.name
+    config = experiment.config
     n_open = sum(row.state not in ENDED for row in rows)
     if n_open and experiment.state == State.INTERRUPTED:
         text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
@@ -327,7 +338,8 @@ def _add_costs(records: list[RunRecord], weights: Mapping[str, float]) -> None:
     for place, record in enumerate(records):
         if not record.metrics:
             continue
-        cost = measured = 0.0
+        cost = 0.0
+        measured = 0.0
         for name, price in weights.items():
             value = record.metrics.get(PREFIX + COST if name == COST else name)
             if price:
@@ -342,7 +354,8 @@ def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
     """Return a run's metrics, or an empty dict if it has not finished."""
     if not row.has_result:
         return {}
-    seconds, own = row.wall_seconds, row.metrics
+    seconds = row.wall_seconds
+    own = row.metrics
     for name, factor in scales.items():
         value = own.get(name)
         if value is not None:

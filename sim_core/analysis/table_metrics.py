@@ -37,7 +37,8 @@ from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
 KEYS = ("replicate", "step", "agent", "agent_type")
-MAX_GROUPS, MAX_BY_DEFAULT = 30, 3
+MAX_GROUPS = 30
+MAX_BY_DEFAULT = 3
 
 
 class TableMetric(NamedTuple):
@@ -101,7 +102,8 @@ class TableMetrics:
     """Finds and computes the metrics of some runs' tables."""
 
     def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
-        self._records, self._workspace = records, workspace
+        self._records = records
+        self._workspace = workspace
         self._known_groups: dict[tuple[str, str], set[str | None]] = {}
         names = table_names(r for r in records if r.state == State.FINISHED)
         self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
@@ -120,9 +122,11 @@ class TableMetrics:
         function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
         if function is None or function.window or function.is_step or function.clock:
             return None
-        over_steps, inner = None, SUMMARY.fullmatch(function.series)
+        over_steps = None
+        inner = SUMMARY.fullmatch(function.series)
         if not summary and inner and self._place_of(function.series) is None:
-            over_steps, function = function, Expression(inner[2], inner[1])
+            over_steps = function
+            function = Expression(inner[2], inner[1])
         place = self._place_of(function.series)
         if place is None:
             return None
@@ -324,12 +328,14 @@ def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part)
     if metric.over_steps is None or not _has_all_steps(part):
         return None
     grouping = [column for column, _ in metric.where]
-    columns, n_steps = ["step", metric.function.series, *grouping], part.run.details.get("length")
+    columns = ["step", metric.function.series, *grouping]
+    n_steps = part.run.details.get("length")
     rows = history.read(part, columns).sort_by("step")
     at = rows["step"].to_numpy()
     steps = _collected_steps(np.unique(at), part.stored.last_step or 0)
     steps = steps[steps > 0] if n_steps else steps
-    starts, ends = at.searchsorted(steps), at.searchsorted(steps, "right")
+    starts = at.searchsorted(steps)
+    ends = at.searchsorted(steps, "right")
     states = list(map(rows.slice, starts, ends - starts))
     if last.file != part.file:
         states.append(metric.table.read(last, columns))
@@ -349,7 +355,8 @@ def _collected_steps(with_rows: Any, last: float) -> Any:
 
 
 def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:
-    function, column = metric.function, rows[metric.function.series]
+    function = metric.function
+    column = rows[metric.function.series]
     is_in = ~column.is_null(nan_is_null=True).to_numpy()
     for name, value in metric.where:
         is_in &= groups[name] == value

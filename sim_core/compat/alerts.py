@@ -15,7 +15,8 @@ from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.errors import ConfigurationError
 
 WEBHOOK = "QUORUMLAB_ALERT_WEBHOOK"
-PAGERDUTY_KEY, PAGERDUTY_URL = "QUORUMLAB_PAGERDUTY_KEY", "QUORUMLAB_PAGERDUTY_URL"
+PAGERDUTY_KEY = "QUORUMLAB_PAGERDUTY_KEY"
+PAGERDUTY_URL = "QUORUMLAB_PAGERDUTY_URL"
 PAGERDUTY = "https://events.pagerduty.com/v2/enqueue"
 SEVERITIES = {"low": "info", "medium": "warning", "high": "error", "critical": "critical"}
 TIMEOUT_SECONDS = 5.0
@@ -31,7 +32,8 @@ class OldReceivers:
         Raises:
             ConfigurationError: an address is not one of the web.
         """
-        self._experiment, self._key = experiment, os.environ.get(PAGERDUTY_KEY)
+        self._experiment = experiment
+        self._key = os.environ.get(PAGERDUTY_KEY)
         webhook = os.environ.get(WEBHOOK)
         self._urls = {WEBHOOK: webhook} if webhook else {}
         if self._key:

@@ -7,9 +7,13 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-RESAMPLES, SEED = 2_000, 20_250
-MIN_VALUES, MAX_VALUES, MAX_COMPARISONS = 4, 1_000, 200
-"""Beyond the upper limits, resampling would slow down every report noticeably."""
+RESAMPLES = 2_000
+SEED = 20_250
+# Beyond the upper limits, resampling would slow down every report noticeably.
+MIN_VALUES = 4
+MAX_VALUES = 1_000
+MAX_COMPARISONS = 200
+
 UNDEFINED: Mapping[str, float | None] = {"bootstrap_low": None, "bootstrap_high": None}
 
 

@@ -40,7 +40,8 @@ def translate_arguments(arguments: Sequence[str]) -> list[str]:
             "profile --summary was removed. Each `quorumlab profile` prints its reports, and keeps "
             "them in WORKSPACE/profiles"
         )
-    words, translated = iter(arguments), []
+    words = iter(arguments)
+    translated = []
     for word in words:
         flag, _, value = word.partition("=")
         if flag in IGNORED.get(command, ()):

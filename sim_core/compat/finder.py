@@ -40,7 +40,8 @@ class OldPackageFinder:
         """Return whether Python would find code of this name that is not in quorumlab's checkout."""
         from pathlib import Path
 
-        found, ours = self._ask_others(name), self._ask_others("quorumlab")
+        found = self._ask_others(name)
+        ours = self._ask_others("quorumlab")
         if found is None:
             return False
         if found.origin is None:  # folders without __init__.py, which may hold only data

@@ -7,6 +7,7 @@ from pathlib import Path
 
 def keep_first_optimisation(folder: Path) -> None:
     """Move aside an `optimisation.json` of the first release, which could have several goals."""
-    path, kept = folder / "optimisation.json", folder / "optimisation-0.1.json"
+    path = folder / "optimisation.json"
+    kept = folder / "optimisation-0.1.json"
     if path.is_file() and not kept.exists() and b'"importances":' in path.read_bytes():
         path.rename(kept)

@@ -84,7 +84,8 @@ def _parts(text: str) -> tuple[str, str, str] | None:
 
 
 def _same_heading(one: str, other: str) -> bool:
-    own, others = _parts(one), _parts(other)
+    own = _parts(one)
+    others = _parts(other)
     return own is not None and others is not None and own[0] == others[0]
 
 

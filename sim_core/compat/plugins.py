@@ -9,7 +9,8 @@ from typing import Any
 
 class _OldBase:
     def __init__(self, config: Any = None, streams: Any = None) -> None:
-        self._config, self._streams = config, streams
+        self._config = config
+        self._streams = streams
 
 
 @cache
@@ -35,7 +36,8 @@ def current_adversary(adversary: Any) -> Any:
 
 class _OldAdversary:
     def __init__(self, adversary: Any) -> None:
-        self.supporting_flows, self._ballots = adversary.supporting_flows, adversary.ballots
+        self.supporting_flows = adversary.supporting_flows
+        self._ballots = adversary.ballots
 
     def ballots(self, opinion: Any, *, own: Any, by_malicious: Any, uniforms: Any) -> Any:
         return self._ballots(opinion, own=own, by_liar=by_malicious, luck=uniforms)

@@ -21,7 +21,8 @@ RESULTS = re.compile(
     r"|paper/(tables|methods)\.(md|tex)"
 )
 OF_LATER_COMMANDS = ("comparison.html", "regression.json")
-ALWAYS_WRITTEN, TIMES = ("summary.json", "config.yaml"), "made.json"
+ALWAYS_WRITTEN = ("summary.json", "config.yaml")
+TIMES = "made.json"
 SECOND_NS = 10**9
 WRITING_SECONDS = 300
 """A file that is so much newer than the others was not written, or copied, together with them."""
@@ -65,10 +66,12 @@ def _is_chart(folder: Path, name: str) -> bool:
     if not re.fullmatch(r"plots/[^/]+\.(svg|png|pdf)", name):
         return False
     path = folder / name
-    title, content = f"{path.stem}: quorumlab experiment ", path.read_bytes()
+    title = f"{path.stem}: quorumlab experiment "
+    content = path.read_bytes()
     marks = f">{title}", f"\0{title}", f"<feff{title.encode('utf-16-be', 'replace').hex()}"
     if any(mark.encode(errors="replace") in content for mark in marks):
         return True
-    svg, png = path.with_suffix(".svg"), path.with_suffix(".png")  # from before they had titles
+    svg = path.with_suffix(".svg")  # pictures from before they had titles
+    png = path.with_suffix(".png")
     drawing = svg.read_bytes() if path in (svg, png) and svg.is_file() and png.is_file() else b""
     return b'class="chart' in drawing and b"<metadata" not in drawing

@@ -30,8 +30,11 @@ from pydantic import (
 from quorumlab.sim_core.schema import Frozen, Positive
 from quorumlab.sim_core.text.messages import shown, validation_problems
 
-DIGITS, DRAWN_DIGITS = 6, 10
-"""Values are rounded to so many significant digits. Shown and simulated values then agree, on every machine."""
+# Values are rounded to so many significant digits. Shown and simulated values then agree, on every
+# machine.
+DIGITS = 6
+DRAWN_DIGITS = 10
+
 NARROW = 4
 """A range gets more digits if its width is so many powers of ten below its ends."""
 SMALLEST = 1e-300
@@ -74,7 +77,8 @@ class Range(Frozen):
     @property
     def lost_digits(self) -> int:
         """The number of leading digits that all values of the range may share."""
-        size, half = max(abs(self.low), abs(self.high)), max(self.high / 2 - self.low / 2, SMALLEST)
+        size = max(abs(self.low), abs(self.high))
+        half = max(self.high / 2 - self.low / 2, SMALLEST)
         return max(
             0, math.floor(math.log10(size)) - math.floor(math.log10(half) + math.log10(2) + 1e-9)
         )
@@ -133,7 +137,11 @@ class Distribution(Frozen):
 
     @model_validator(mode="after")
     def _check_possible(self) -> Distribution:
-        kind, low, high, mean, sd = self.distribution, self.low, self.high, self.mean, self.sd
+        kind = self.distribution
+        low = self.low
+        high = self.high
+        mean = self.mean
+        sd = self.sd
         given = {key for key, value in self if value is not None} - {"distribution", "integer"}
         needed = given - {"low", "high"} if kind in MAY_HAVE_BOUNDS else given
         forms = " or ".join(" and ".join(form.split()) for form in FORMS[kind])
@@ -196,7 +204,9 @@ class Distribution(Frozen):
         """
         from scipy import stats
 
-        mean, sd, (low, high) = self.mean or 0.0, self.sd or 0.0, self._ends
+        mean = self.mean or 0.0
+        sd = self.sd or 0.0
+        (low, high) = self._ends
         if self.distribution == "normal":
             a = -math.inf if self.low is None else (low - mean) / sd
             b = math.inf if self.high is None else (high - mean) / sd
@@ -290,7 +300,8 @@ def values_at(factor: Factor, units: Sequence[float]) -> list[Any]:
     if isinstance(factor, Range):
         return [_in_range(factor, unit) for unit in units]
     if factor.integer and factor.distribution == "uniform":  # rounding would halve both ends
-        low, high = math.ceil(factor.low or 0), math.floor(factor.high or 0)
+        low = math.ceil(factor.low or 0)
+        high = math.floor(factor.high or 0)
         return [min(low + int(unit * (high + 1 - low)), max(low, high)) for unit in units]
     values = _in_scipy(factor).ppf([min(max(unit, 1e-15), 1 - 1e-15) for unit in units]).tolist()
     return list(map(factor.rounded, values))
@@ -303,7 +314,8 @@ def _in_scipy(distribution: Distribution) -> Any:
 
 
 def _in_range(factor: Range, unit: float) -> float:
-    low, high = factor.low, factor.high
+    low = factor.low
+    high = factor.high
     top = high + 1 if factor.integer else high
     if factor.log:
         value = math.exp(math.log(low) + unit * (math.log(top) - math.log(low)))

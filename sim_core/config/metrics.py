@@ -61,7 +61,8 @@ def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
     >>> named_metrics({"optimise": {"constraints": ["first(x>=2) <= 9"]}})["optimise.constraints"]
     ['first(x>=2)']
     """
-    comparison, search = config.get("comparison", {}), config.get("optimise", {})
+    comparison = config.get("comparison", {})
+    search = config.get("optimise", {})
     until = config.get("experiment", {}).get("until") or {}
     tradeoff = comparison.get("tradeoff") or {}
     constraints = map(CONSTRAINT.fullmatch, search.get("constraints", ()))

@@ -8,8 +8,10 @@ from pydantic import Field, JsonValue, field_validator
 
 from quorumlab.sim_core.schema import Added, Frozen
 
-RUNS, STEPS = "runs", "steps"
-"""The tables that come from the ledger. All others are files of the runs."""
+# The tables that come from the ledger. All others are files of the runs.
+RUNS = "runs"
+STEPS = "steps"
+
 OPERATORS = ("==", "!=", "<", "<=", ">", ">=", "IN", "NOT_IN")
 ONLY_FOR_THE_LIBRARY = ("id", "meta", "notes", "rendered_content")
 """Keys of a saved expectation that have no effect on its verdict."""

@@ -113,7 +113,8 @@ class Findings:
     @property
     def headline(self) -> Sequence[Statement]:
         """The answer in a sentence or two: by default the first, and what most speaks against it."""
-        statements, both = self.answer.statements, {Verdict.BETTER, Verdict.WORSE}
+        statements = self.answer.statements
+        both = {Verdict.BETTER, Verdict.WORSE}
         if self.short_answer or len(statements) < 2:
             return self.short_answer or statements
         first, *rest = statements

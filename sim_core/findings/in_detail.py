@@ -12,7 +12,8 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import comparisons_of, percentile_tables, ranking_table
 from quorumlab.sim_core.findings.tables import ReportTable
 
-MAX_RANKS, MAX_GAPS = 12, 10
+MAX_RANKS = 12
+MAX_GAPS = 10
 FOR_VERDICTS = "To test each point against one of them, pass --baseline POINT."
 
 
@@ -39,7 +40,8 @@ def _of_verdicts(report: Report) -> tuple[list[ReportTable], Sequence[str]]:
     if rest.comparisons and (rest is report or not report.rankings):
         return list(map(_with_size_in_title, comparisons_of(report))), explanations(report)
     if len(report.rankings) == 1 and not rest.comparisons:
-        level, table = percent(1 - report.alpha), ranking_table(report.rankings[0], MAX_RANKS)
+        level = percent(1 - report.alpha)
+        table = ranking_table(report.rankings[0], MAX_RANKS)
         kind = f"{level} range" if report.uncertainty else f"unadjusted {level} interval"
         return [table], [f"difference: from the first, with its {kind}.", FOR_VERDICTS]
     if report.rankings:

@@ -53,7 +53,8 @@ def findings_of_changes(
     ranked = sorted(by_metric, key=lambda metric: (not shown[metric], found.place_of(metric)))
     statements = [s for m in ranked[:MAX_METRICS] for s in _of_metric(by_metric[m], found)]
     statements += _of_others(found, ranked, after)
-    n_points, gaps = len({c.point for c in found.comparisons}), list(_gaps(found, before, after))
+    n_points = len({c.point for c in found.comparisons})
+    gaps = list(_gaps(found, before, after))
     if not statements:
         scope = ""
         if n_points < len({run.label for run in after}):
@@ -112,7 +113,8 @@ def _other_curves(found: Regression, before: Runs, after: Runs) -> list[str]:
 
 def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[Statement]:
     """Yield what is shown of a metric. If nothing is, say what is open."""
-    metric, subject = moved[0].metric, as_subject(moved[0].words or moved[0].metric)
+    metric = moved[0].metric
+    subject = as_subject(moved[0].words or moved[0].metric)
     n_points = sum(c.metric == metric for c in found.comparisons)
     groups = {v: [c for c in moved if c.verdict == v] for v in (Verdict.WORSE, *MARKS, *UNSURE)}
     verdicts = [verdict for verdict in groups if verdict in MARKS and groups[verdict]]
@@ -123,7 +125,8 @@ def _of_metric(moved: Sequence[Comparison], found: Regression) -> Iterator[State
         text = f"{lead} than before on average over the points: {_figures(each)}"
         yield Statement(text, each.caution, lead, each.verdict, aside=_size(each))
     for verdict in verdicts:
-        lead, (where, largest) = f"{subject} is {verdict}", _largest(groups[verdict], n_points)
+        lead = f"{subject} is {verdict}"
+        (where, largest) = _largest(groups[verdict], n_points)
         text = f"{lead} than before {where}{_example(groups[verdict], largest)}"
         n_open = len(groups[Verdict.TOO_FEW])
         if n_open and verdict == verdicts[-1]:
@@ -209,7 +212,8 @@ def _gaps(found: Regression, before: Runs, after: Runs) -> Iterator[str]:
     if found.other_units:
         yield f"{OTHER_UNITS.lower()}: {', '.join(found.other_units.values())}"
     added = {*meanings_of(after).added}
-    has, kept = defined(after) - added, {*found.partners.values()}
+    has = defined(after) - added
+    kept = {*found.partners.values()}
     had = {name for name in defined(before) - added if name in has or not parse_expression(name)}
     if found.lost and not changed["now fail"] and had <= has:
         first, *others = found.lost

@@ -18,7 +18,8 @@ SENSITIVITY = "sensitivity.json"
 
 def findings_of_inputs(report: Report) -> Findings:
     """Return a table for each tornado, each difference that varies, and each choice."""
-    tables, document = list(_tables(report)), report.to_json()
+    tables = list(_tables(report))
+    document = report.to_json()
     nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
     texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
     answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())

@@ -58,7 +58,8 @@ if TYPE_CHECKING:  # they need `quorumlab[all]`
     from quorumlab.sim_core.findings.charts.views import Views
     from quorumlab.sim_core.ledger.store import Ledger
 
-MAX_STATEMENTS, MAX_LEADING = 12, 4
+MAX_STATEMENTS = 12
+MAX_LEADING = 4
 FEW_ROWS = 12
 """More points are shown by their factors, even if verdicts are the answer."""
 NOT_COMPARED = Answer("Results", (), ())
@@ -89,10 +90,13 @@ def compared(
             with_stored_outcomes,  # needs `quorumlab[all]`
         )
 
-        records, intervals = with_stored_outcomes(ledger, records), ()
+        records = with_stored_outcomes(ledger, records)
+        intervals = ()
     if question.where:  # after the choice of outcomes, so that all slices have the same
-        records, intervals = records_where(records, question.where), ()
-        every, labels = labels, list(dict.fromkeys(record.label for record in records))
+        records = records_where(records, question.where)
+        intervals = ()
+        every = labels
+        labels = list(dict.fromkeys(record.label for record in records))
         if question.baseline in {*every} - {*labels}:
             raise UserError(
                 f"the baseline {question.baseline} is not among the points where {in_words(question.where)}. "
@@ -125,8 +129,11 @@ def findings_of_points(
 ) -> Findings:
     """Return the answer, tables and charts of points. Pass their `intervals` if these are known."""
     points = point_results(labels, records, intervals)
-    answer, tables = NOT_COMPARED, [means_of(points, meanings_of(records))]
-    overview, sweep, glance = tables[:1], report.sweep if report else None, None
+    answer = NOT_COMPARED
+    tables = [means_of(points, meanings_of(records))]
+    overview = tables[:1]
+    sweep = report.sweep if report else None
+    glance = None
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
         tables += map(ranking_table, report.rankings)
@@ -204,7 +211,8 @@ def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
 
 def comparisons_of(report: Report) -> list[ReportTable]:
     """Return the comparison tables."""
-    tables, figures = [], figures_of(report)
+    tables = []
+    figures = figures_of(report)
     for part in comparison_tables(report):
         rows = [
             Row(

@@ -48,7 +48,8 @@ def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     main = shown_metrics(intervals, replace(meanings, outcomes=()))
     metrics = list(dict.fromkeys([*shown_metrics(intervals, meanings), *main]))
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
-    title, heads = means_title([p.intervals for p in points]), [*map(meanings.heading, metrics)]
+    title = means_title([p.intervals for p in points])
+    heads = [*map(meanings.heading, metrics)]
     table = _table_of_points(title, heads, rows, points, "runs.parquet")
     others = {name for point in points for name in point.intervals} - set(metrics)
     if others:

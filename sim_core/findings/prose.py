@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.config.factors import Factor, Range
 from quorumlab.sim_core.text.messages import shortened
 
-MAX_NAMED, MAX_VALUE = 12, 80
+MAX_NAMED = 12
+MAX_VALUE = 80
 
 
 class Cited(NamedTuple):
@@ -32,14 +33,16 @@ def joined(parts: Iterable[str], separator: str = ", ") -> str:
     *first, last = every[:MAX_NAMED] or [""]
     n_more = len(every[MAX_NAMED:])
     if n_more:
-        first, last = [*first, last], f"{n_more:,} more"
+        first = [*first, last]
+        last = f"{n_more:,} more"
     return f"{separator.join(first)} and {last}" if first else last
 
 
 def span_of(counts: Iterable[int], noun: str) -> str:
     """Return the range of some counts, such as "5 to 20 runs"."""
     every = list(counts)
-    low, high = min(every), max(every)
+    low = min(every)
+    high = max(every)
     if low < high:
         return f"{low:,} to {high:,} {noun}s"
     return f"1 {noun}" if low == 1 else f"{low:,} {noun}s"

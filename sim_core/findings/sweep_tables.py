@@ -24,14 +24,17 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import balanced_groups,
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 
-BAR, BLOCKS = 24, "▁▂▃▄▅▆▇█"
-MAX_WITH_MARGINS, MAX_FACTORS = 3, 8
+BAR = 24
+BLOCKS = "▁▂▃▄▅▆▇█"
+MAX_WITH_MARGINS = 3
+MAX_FACTORS = 8
 PARTLY = "~"
 
 
 def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
     """Return the outcomes over one factor, or the leading one over several. `intervals` are those of the points, if wanted."""
-    first, layout = sweep.lead, sweep.layout
+    first = sweep.lead
+    layout = sweep.layout
     if not layout.is_grid:
         return _over_each_factor(sweep, first)
     if len(layout.factors) > 2 and not layout.is_one_block:
@@ -46,10 +49,12 @@ def _means(
     response: Response, groups: Sequence[Sequence[str]], size: int = 1
 ) -> tuple[list[float], list[str]]:
     """Return the mean of each group of points as a number and as text. A full group has `size` points."""
-    finite, points = response.column.finite, response.column.points
+    finite = response.column.finite
+    points = response.column.points
     known = ([mean_of(finite[label]) for label in group if label in finite] for group in groups)
     means = [mean_of(np.array(own)) if own else math.nan for own in known]
-    form, texts = number_format(means), []
+    form = number_format(means)
+    texts = []
     for mean, group in zip(means, groups, strict=True):
         if math.isnan(mean):
             outcomes = {str(value) for label in group for value in points[label].values()}
@@ -63,12 +68,14 @@ def _means(
 
 def _curve(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
     """Return a row for each value of the only factor, and a column for each outcome."""
-    (factor,), shown = sweep.layout.factors, sweep.shown
+    (factor,) = sweep.layout.factors
+    shown = sweep.shown
     if len(shown) > MAX_PANELS:  # panels with several entries
         kept = {each.metric for each in sorted(shown, key=lambda r: not r.shown)[:MAX_PANELS]}
         shown = [each for each in shown if each.metric in kept]
     labels = [sweep.layout.labels[cell] for cell in np.argsort(sweep.layout.codes[:, 0])]
-    groups, columns = [[label] for label in labels], list[tuple[str, list[str]]]()
+    groups = [[label] for label in labels]
+    columns = list[tuple[str, list[str]]]()
     for response in shown:
         means, texts = _means(response, groups)
         columns.append((response.metric, texts))
@@ -96,7 +103,8 @@ def _beside(
     intervals: Mapping[str, Mapping[str, Interval]],
 ) -> list[tuple[str, list[str]]]:
     """Return the column that says how far runs lie from their mean, if they do."""
-    column, finite = response.column, response.column.finite
+    column = response.column
+    finite = response.column.finite
     if response.groups is not None:
         cut = response.groups.cut
         shares = [percent(float((finite[x] > cut).mean())) if x in finite else "-" for x in labels]
@@ -108,7 +116,8 @@ def _beside(
         or column.are_copies
     ):
         return []
-    form, largest = number_format(means), max(filter(None, margins))
+    form = number_format(means)
+    largest = max(filter(None, margins))
     if not f"{largest:{form}}".strip("0.,"):  # the means have too few digits to show it
         form = ".1g"
     return [("±", ["-" if each is None else f"{each:{form}}" for each in margins])]
@@ -120,13 +129,12 @@ def _bar(mean: float, largest: float) -> str:
 
 
 def _map(sweep: Sweep, first: Response) -> ReportTable:
-    layout, (strongest, second, *hidden) = sweep.layout, sweep.axes(first)
+    layout = sweep.layout
+    (strongest, second, *hidden) = sweep.axes(first)
     row, column = layout.down_and_across(strongest, second)
-    down, across, others = (
-        layout.factors[row],
-        layout.factors[column],
-        [layout.factors[k] for k in hidden],
-    )
+    down = layout.factors[row]
+    across = layout.factors[column]
+    others = [layout.factors[k] for k in hidden]
     width = len(across.levels)
     groups: list[list[str]] = [[] for _ in range(len(down.levels) * width)]
     for label, codes in zip(layout.labels, layout.codes, strict=True):
@@ -164,7 +172,8 @@ def _along_lines(sweep: Sweep, first: Response) -> ReportTable:
     form = number_format(every)
     rows = []
     for curve, values in list(zip(curves, means, strict=True))[: 2 * MAX_FACTORS]:
-        codes, factors = curve.surface.codes, sweep.layout.factors
+        codes = curve.surface.codes
+        factors = sweep.layout.factors
         others = [codes[c.cells] for c in curves if c.axis == curve.axis and c is not curve]
         conditions = (
             conditions_of_block(factors, codes[curve.cells], others, curve.axis) if others else []
@@ -193,10 +202,8 @@ def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
         ends = map(
             plain if factor.is_number else factor.text, (factor.levels[0], factor.levels[-1])
         )
-        span, share = (
-            " to ".join(distinct([min(values), max(values)])),
-            percent(round(effect.share, 2)),
-        )
+        span = " to ".join(distinct([min(values), max(values)]))
+        share = percent(round(effect.share, 2))
         rows.append(Row(factor.name, [next(ends), line[:BAR], next(ends), span, share]))
     some_only = f" (the strongest {len(rows)} of {len(alone)})" if len(rows) < len(alone) else ""
     heads = "factor", "from", "", "to", first.metric, "share of the variance"

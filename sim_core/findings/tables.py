@@ -51,7 +51,8 @@ class ReportTable(NamedTuple):
         values = np.array([row.values for row in self.rows])
         if not values.size:
             return self
-        rows, columns = _telling(values, n_rows), _telling(values.T, n_columns)
+        rows = _telling(values, n_rows)
+        columns = _telling(values.T, n_columns)
         part = self._replace(
             rows=[self.rows[k]._replace(values=values[k, columns].tolist()) for k in rows]
         )
@@ -90,7 +91,8 @@ def _telling(values: Values, n: int) -> list[int]:
     values = values / scale_of(values[np.isfinite(values)])
     span = np.nanmax(values) - np.nanmin(values) or 1.0
     values = np.nan_to_num(values / span, nan=np.nanmin(values) / span - 1)  # a gap stands out
-    places, means = np.arange(len(values)), values.mean(axis=1)
+    places = np.arange(len(values))
+    means = values.mean(axis=1)
     kept = sorted(
         [*dict.fromkeys([int(means.argmax()), int(means.argmin()), 0, len(values) - 1])][:n]
     )

@@ -101,7 +101,8 @@ def attempts_at(
 
     With `lock`, nobody commits to them until the transaction ends.
     """
-    horizons, links = {spec.run_key: spec.steps for spec in specs}, EXPERIMENT_RUNS.c
+    horizons = {spec.run_key: spec.steps for spec in specs}
+    links = EXPERIMENT_RUNS.c
     names = ("run_key", "id", "attempt", "epoch", "state", "steps", "head", "detail", "tries")
     rows = (
         select(*(RUNS.c[name] for name in names), links.run_state, links.horizon, links.point)

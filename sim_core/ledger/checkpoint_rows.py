@@ -39,7 +39,8 @@ def stored_checkpoints(
     connection: Connection, runs: Sequence[int]
 ) -> dict[int, list[tuple[int, Stored]]]:
     """Return step and place of the checkpoints of attempts, newest first."""
-    table, found = CHECKPOINTS.c, defaultdict[int, list[tuple[int, Stored]]](list)
+    table = CHECKPOINTS.c
+    found = defaultdict[int, list[tuple[int, Stored]]](list)
     columns = (table.run, table.step, table.name, table.first_byte, table.n_bytes, table.sha256)
     for part in in_parts(runs):
         rows = select(*columns).where(among(table.run, part)).order_by(table.step.desc())
@@ -85,7 +86,8 @@ def add_checkpoints(
     """
     known = stored_checkpoints(connection, list(new))
     in_use = ends_of_results(connection, list(known)).union(warm_ups)
-    dropped, entered = [], []
+    dropped = []
+    entered = []
     for run, (now, place) in new.items():
         steps = [step for step, _ in known[run]]
         kept = [step for step in steps if step < now][: KEPT_CHECKPOINTS - 1]

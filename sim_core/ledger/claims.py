@@ -128,7 +128,8 @@ class Claims(Database):
         def write(connection: Connection) -> Standing:
             found = _locked_attempts(connection, experiment, specs)
             standing = _take_results(connection, experiment, specs, found)
-            moves, abandoned = Moves(experiment), list[int]()
+            moves = Moves(experiment)
+            abandoned = list[int]()
             for spec in standing.free:
                 attempts = found[spec.run_key]
                 chosen = to_simulate(spec, attempts) or add_attempt(connection, spec, attempts)
@@ -286,7 +287,8 @@ def _take_results(
     specs: Sequence[RunSpec],
     found: Mapping[str, Sequence[Attempt]],
 ) -> Standing:
-    standing, moves = Standing(), Moves(experiment)
+    standing = Standing()
+    moves = Moves(experiment)
     for spec in specs:
         own, *_ = attempts = found[spec.run_key]
         if moves.take_result(spec, attempts):

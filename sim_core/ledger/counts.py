@@ -24,7 +24,8 @@ class RunCounts(NamedTuple):
 
 def run_counts(ledger: Ledger, name: str) -> RunCounts:
     """Return the counts of an experiment."""
-    has_result, saved = SUMMARIES.c.run.is_not(None), CHECKPOINTS.c
+    has_result = SUMMARIES.c.run.is_not(None)
+    saved = CHECKPOINTS.c
     newest = select(func.max(saved.step)).where(saved.run == LINKS.run, saved.step <= LINKS.horizon)
     counts = select(
         func.count(),

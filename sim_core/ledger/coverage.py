@@ -37,19 +37,20 @@ def by_model(runs: Sequence[Run]) -> dict[Model, list[Run]]:
 
 def report_on(ledger: Ledger, runs: Sequence[Run], failed: Sequence[Failure]) -> ValidationReport:
     """Return the report on runs that have these failures and no others."""
-    broken, results = {failure.expectation for failure in failed}, []
+    broken = {failure.expectation for failure in failed}
+    results = []
     for model, own in by_model(runs).items():
-        rules, details = rules_of(model), {run.detail for run in own}
+        rules = rules_of(model)
+        details = {run.detail for run in own}
         counts = Counter({RUN: len(own)})
         for table, _, n in ledger.rows_by_table({run.id: run.horizon for run in own}):
             counts[STEP_METRIC.name if table == SERIES.name else table] += n
         for name in rules.names:
             tables = rules.tables.get(name, (RUN,))
-            table, n = (
-                tables[0] if len(tables) == 1 else ALL_ENTRIES,
-                sum(counts[t] for t in tables),
-            )
-            status, reason = status_of(n, has_failed=name in broken), _unkept(model, table, details)
+            table = tables[0] if len(tables) == 1 else ALL_ENTRIES
+            n = sum(counts[t] for t in tables)
+            status = status_of(n, has_failed=name in broken)
+            reason = _unkept(model, table, details)
             if status == NOT_CHECKED and not reason:
                 reason = f"no run has rows in {table}"
             results.append(RuleResult(name, table, n, status, reason))

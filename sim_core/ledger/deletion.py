@@ -69,7 +69,8 @@ def footprint(ledger: Ledger, name: str) -> ExperimentFootprint:
         n_published = connection.execute(published).scalar_one()
         stored = stored_checkpoints(connection, list(own)).values()
     sizes = [place.n_bytes for places in stored for _, place in places]
-    n_rows, n_shared = sum(ledger.row_counts(own).values()), len(linked - own.keys())
+    n_rows = sum(ledger.row_counts(own).values())
+    n_shared = len(linked - own.keys())
     return ExperimentFootprint(
         len(linked) - n_shared, n_shared, n_rows, len(sizes), sum(sizes), n_published
     )

@@ -337,7 +337,8 @@ def watch_queries(
 
     @event.listens_for(engine, "handle_error")
     def fail(context: ExceptionContext) -> None:
-        connection, statement = context.connection, context.statement
+        connection = context.connection
+        statement = context.statement
         if connection is not None and statement is not None and "began" in connection.info:
             end(connection, None, statement, context.parameters, failed=True)
 

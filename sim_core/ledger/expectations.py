@@ -80,7 +80,8 @@ class LedgerRules(Rules):
 def rules_of(model: Model) -> LedgerRules:
     """Return the common rules plus the model's own."""
     stored = OwnEntries.of(model)
-    kinds, own = stored.entries, stored.expectations() or Rules()
+    kinds = stored.entries
+    own = stored.expectations() or Rules()
     if not isinstance(own, LedgerRules):
         own = LedgerRules(own.queries, own.settings, own.comparisons, own.compare)
     blocks = Query("every step has a block", gaps("block"))
@@ -152,11 +153,15 @@ def gaps(table: str) -> str:
 
 def uncommitted(kind: EntryKind) -> str:
     """Return the query for entries outside the run's committed steps."""
-    table, last, steps = kind.name, "e.step", "steps"
+    table = kind.name
+    last = "e.step"
+    steps = "steps"
     if (
         kind is STEP_METRIC
     ):  # the series of a function may have any length: its one block covers them
-        table, last, steps = "series", "e.step + e.n_values - 1", "NULLIF(steps, 1)"
+        table = "series"
+        last = "e.step + e.n_values - 1"
+        steps = "NULLIF(steps, 1)"
     source = f"{{batch}} AS r JOIN {table} AS e ON e.run = r.run"
     return where(
         source, kind, f"e.step < 0 OR {last} >= (SELECT {steps} FROM run WHERE id = r.run)"

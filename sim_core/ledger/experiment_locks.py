@@ -136,9 +136,11 @@ class _AdvisoryLocks:
     """
 
     def __init__(self, engine: Engine, experiment: str) -> None:
-        self._engine, self._experiment = engine, experiment
+        self._engine = engine
+        self._experiment = experiment
         self._has_turn = False
-        self._in_use, self._closed = threading.Lock(), threading.Event()
+        self._in_use = threading.Lock()
+        self._closed = threading.Event()
         self._connection: Connection | None = self._connect()
         self._watcher = threading.Thread(target=self._watch, name="ledger-locks", daemon=True)
         self._watcher.start()
@@ -197,7 +199,8 @@ class _AdvisoryLocks:
         return bool(connection.exec_driver_sql(statement).scalar_one())
 
     def _disconnect(self) -> None:
-        connection, self._connection = self._connection, None
+        connection = self._connection
+        self._connection = None
         if connection is not None:
             with suppress(DBAPIError):  # it may have been lost meanwhile, and its locks with it
                 connection.close()

@@ -173,7 +173,8 @@ class ExperimentTables(Database):
             wanted = wanted.where(LINKS.replicate.between(replicates.start, replicates.stop - 1))
         if keys is not None:
             wanted = wanted.where(LINKS.run.in_(select(RUNS.c.id).where(RUNS.c.run_key.in_(keys))))
-        runs, reader = list[RunRow](), RunReader(name)
+        runs = list[RunRow]()
+        reader = RunReader(name)
         with self.reading() as connection:
             # To sort whole rows, the database would hold all of them in memory.
             numbers = connection.scalars(wanted.order_by(LINKS.point, LINKS.replicate))
@@ -251,7 +252,8 @@ class ExperimentTables(Database):
         lift = (
             "UPDATE run SET state = 'finished', error = NULL WHERE id = ? AND state = 'quarantined'"
         )
-        marked, lifted = [(why, run) for run, why in damaged.items()], [(run,) for run in sound]
+        marked = [(why, run) for run, why in damaged.items()]
+        lifted = [(run,) for run in sound]
 
         def write(connection: Connection) -> None:
             execute_many(connection, mark, marked)

@@ -83,7 +83,9 @@ def go_back(ledger: Ledger, name: str) -> None:
 
 def has_lost_results(ledger: Ledger, name: str) -> bool:
     """Return whether a run that had a result before the extension has none now."""
-    then, now, same_run = EARLIER_EXPERIMENT_RUNS.c, EXPERIMENT_RUNS.c, RUNS.alias().c
+    then = EARLIER_EXPERIMENT_RUNS.c
+    now = EXPERIMENT_RUNS.c
+    same_run = RUNS.alias().c
     lost = exists().where(
         (then.experiment == name) & then.run_state.in_(WITH_RESULT),
         (then.run == RUNS.c.id) & (RUNS.c.run_key == same_run.run_key) & (same_run.id == now.run),

@@ -34,7 +34,8 @@ def keep_old(ledger: Ledger, workspace: Workspace, name: str) -> str:
         raise ExperimentConflict(
             f"experiment {name!r} is still running. Wait for it, or change experiment.name"
         )
-    dated, folder = _dated_name(ledger, workspace, experiment), workspace.experiment(name)
+    dated = _dated_name(ledger, workspace, experiment)
+    folder = workspace.experiment(name)
     try:
         if folder.exists():  # first, so that the next experiment can never write into it
             folder.rename(workspace.experiment(dated))

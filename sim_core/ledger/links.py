@@ -47,7 +47,8 @@ class Moves:
     """Collects changes of an experiment's links, to write them at once."""
 
     def __init__(self, experiment: str) -> None:
-        self._experiment, self._rows = experiment, list[tuple[Any, ...]]()
+        self._experiment = experiment
+        self._rows = list[tuple[Any, ...]]()
 
     def take_result(self, spec: RunSpec, attempts: Sequence[Attempt]) -> bool:
         """Point a run to a stored result. Return False if there is none."""
@@ -79,7 +80,9 @@ def link_runs(connection: Connection, name: str, planned: Sequence[tuple[int, Ru
     """
     found = attempts_at(connection, name, [spec for _, spec in planned])
     _add_runs(connection, [spec for _, spec in planned if spec.run_key not in found])
-    added, placed, moves = [], [], Moves(name)
+    added = []
+    placed = []
+    moves = Moves(name)
     for point, spec in planned:
         attempts = found.get(spec.run_key)
         own = attempts[0] if attempts else None

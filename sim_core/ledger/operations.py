@@ -55,7 +55,8 @@ class Operations:
     @contextmanager
     def timed(self, name: str) -> Iterator[None]:
         """Time the block as one call. An exception counts as a failure."""
-        began, failed = time.perf_counter(), False
+        began = time.perf_counter()
+        failed = False
         with self._lock:
             self._series[name].in_flight += 1
         try:
@@ -81,7 +82,9 @@ class _Series:
     def __init__(self) -> None:
         from ddsketch import DDSketch  # takes 20 ms to import
 
-        self.in_flight = self.errors = self.count = 0
+        self.in_flight = 0
+        self.errors = 0
+        self.count = 0
         self._sketch = DDSketch(RELATIVE_ERROR)
 
     def add(self, seconds: float, n: int, *, failed: bool) -> None:
@@ -93,7 +96,8 @@ class _Series:
     def figures(self) -> OperationFigures:
         if not self.count:
             return OperationFigures(0, 0, self.in_flight, 0.0)
-        sketch, scale = self._sketch, self.count / max(1, self.count - 1)
+        sketch = self._sketch
+        scale = self.count / max(1, self.count - 1)
         ranks = [min(1.0, scale * q) for q in (0.5, 0.95, 0.99, 1.0)]  # few calls: p99 = maximum
         percentiles = [sketch.get_quantile_value(rank) or 0.0 for rank in ranks]
         return OperationFigures(

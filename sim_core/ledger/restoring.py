@@ -51,7 +51,8 @@ def restore(
     Raises:
         ExperimentConflict: a command is simulating the run, or has used it meanwhile.
     """
-    end, horizons = steps[-1], {segment.next_step for segment in results}
+    end = steps[-1]
+    horizons = {segment.next_step for segment in results}
     summaries = {s.next_step: s for s in (*steps, *results) if s.metrics or s.is_last}
 
     def write(connection: Connection) -> None:
@@ -111,7 +112,8 @@ def _mend_links(connection: Connection, run: int, results: Sequence[Segment]) ->
     """Give links the proved hashes. Lift their quarantine, unless a user's expectation has failed."""
     end = max(results, key=lambda segment: segment.next_step)
     for table in LINK_TABLES:
-        own, links = update(table).where(table.c.run == run), table.c
+        own = update(table).where(table.c.run == run)
+        links = table.c
         beyond = own.where(links.steps_done > end.next_step)
         connection.execute(beyond.values(steps_done=end.next_step))
         for last in results:

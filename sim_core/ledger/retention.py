@@ -55,7 +55,8 @@ def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any, Any, Any]]:
     Those are all before the last one, unless a shorter experiment ends or is to start there,
     or a warm-up ends there.
     """
-    table, uses = CHECKPOINTS.c, EXPERIMENT_RUNS.c
+    table = CHECKPOINTS.c
+    uses = EXPERIMENT_RUNS.c
     following = func.lead(table.step).over(partition_by=table.run, order_by=table.step)
     stored = (
         select(table.run, table.step, table.n_bytes, following.label("following"))

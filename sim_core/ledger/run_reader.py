@@ -71,7 +71,8 @@ class RunReader:
     def _settings(self, text: Any) -> Any:
         if isinstance(text, str) and BEFORE_DRAW in text:
             start, _, end = text.rpartition(BEFORE_DRAW)
-            shared, drawn = self._of_point(f"{start}}}"), self._parsed(end[:-1])
+            shared = self._of_point(f"{start}}}")
+            drawn = self._parsed(end[:-1])
             if isinstance(shared, dict) and isinstance(drawn, dict):
                 return shared | {DRAWN: drawn}
         return self._of_point(text)

@@ -52,14 +52,19 @@ def batch_queries(model: Model, runs: Sequence[Run]) -> list[str]:
 
 def _stretches(runs: Iterable[tuple[int, int, int]]) -> Iterator[tuple[int, int, int, int]]:
     """Yield first number, last number, horizon and blocks, given number, horizon and blocks of runs."""
-    first = last = horizon = n_blocks = 0
+    first = 0
+    last = 0
+    horizon = 0
+    n_blocks = 0
     for number, own_horizon, n in runs:
         follows = number == last + 1 and own_horizon == horizon
         if n_blocks and not (follows and n_blocks + n <= MAX_BLOCKS):
             yield first, last, horizon, n_blocks
             n_blocks = 0
         if not n_blocks:
-            first, horizon = number, own_horizon
-        last, n_blocks = number, n_blocks + n
+            first = number
+            horizon = own_horizon
+        last = number
+        n_blocks = n_blocks + n
     if n_blocks:
         yield first, last, horizon, n_blocks

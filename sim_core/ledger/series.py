@@ -51,7 +51,8 @@ def spans_of(rows: Iterable[Sequence[Any]]) -> list[Span]:
     Raises:
         ValueError: a row is not as `series_rows` writes it.
     """
-    spans, ends = [], dict[str, int]()
+    spans = []
+    ends = dict[str, int]()
     for _, step, name, n_values, text in rows:
         if not isinstance(name, str) or not isinstance(step, int):
             raise ValueError(f"a row has the step {step!r:.40} and the name {name!r:.40}")

@@ -16,7 +16,8 @@ from quorumlab.sim_core.runs.run_files import RunFiles, stored_files
 
 def sizes_of_shorter_tables(ledger: Ledger) -> list[int]:
     """Return the bytes of each such table that no experiment uses."""
-    files, sizes = RunFiles(ledger.workspace), list[int]()
+    files = RunFiles(ledger.workspace)
+    sizes = list[int]()
     with ledger.reading() as connection:
         for folder, names in _unused(connection, files):
             sizes += [path.stat().st_size for path in _unedited(folder, names)]

@@ -277,9 +277,13 @@ def _advance(
     timed_by: float,
 ) -> None:
     """Update attempts and their links, and add a summary for each segment that has results."""
-    attempts, links, summaries = {}, {}, []
+    attempts = {}
+    links = {}
+    summaries = []
     for claim, segment in written:
-        end, step, head = ends[claim.run], segment.next_step, segment.head.hex()
+        end = ends[claim.run]
+        step = segment.next_step
+        head = segment.head.hex()
         end.wall_seconds += segment.resources.wall_seconds
         end.cpu_seconds += segment.resources.cpu_seconds
         times = end.wall_seconds, end.cpu_seconds, segment.resources.peak_rss_mb

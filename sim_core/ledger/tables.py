@@ -172,7 +172,8 @@ def entry_table(kind: EntryKind) -> Table:
 
 def _column(kind: EntryKind, name: str) -> Column[Any]:
     """Return the column of a record's field; undefined values are NULL."""
-    field, types = kind.record[name], {"f": Float, "S": String}
+    field = kind.record[name]
+    types = {"f": Float, "S": String}
     column_type = LargeBinary if field.subdtype else types.get(field.kind, BigInteger)
     if name in kind.keys:
         return Column(name, column_type, primary_key=True, autoincrement=False)
@@ -191,7 +192,8 @@ def _earlier(table: Table) -> Table:
 EXPERIMENTS = core_table(Experiment)
 RUNS = core_table(Run)
 EXPERIMENT_RUNS = core_table(ExperimentRun)
-EARLIER_EXPERIMENTS, EARLIER_EXPERIMENT_RUNS = _earlier(EXPERIMENTS), _earlier(EXPERIMENT_RUNS)
+EARLIER_EXPERIMENTS = _earlier(EXPERIMENTS)
+EARLIER_EXPERIMENT_RUNS = _earlier(EXPERIMENT_RUNS)
 Index("ix_earlier_experimentrun_run", EARLIER_EXPERIMENT_RUNS.c.run)
 LINK_TABLES = EXPERIMENT_RUNS, EARLIER_EXPERIMENT_RUNS
 """The tables that point to attempts."""

@@ -82,7 +82,8 @@ class Database:
         is done with the ledger.
         """
         watch_queries(engine, operations)
-        self.engine, self.operations = engine, operations or Operations()
+        self.engine = engine
+        self.operations = operations or Operations()
         self._writing = threading.Lock()
         self._is_disposed = False
         self._retrying = Retrying(

@@ -10,7 +10,9 @@ from typing import Any, NamedTuple
 
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 
-PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not_checked"
+PASSED = "passed"
+FAILED = "failed"
+NOT_CHECKED = "not_checked"
 CRITICAL = "critical"
 
 
@@ -120,7 +122,8 @@ class ValidationReport:
         checked = "expectations with rows" if n_unchecked else "expectations"
         text = f"All {n} {checked} are met."
         if unmet := self.failed + self.warnings:
-            n_unmet, n_runs = len({f.expectation for f in unmet}), len({f.run_id for f in unmet})
+            n_unmet = len({f.expectation for f in unmet})
+            n_runs = len({f.run_id for f in unmet})
             runs = "run" if n_runs == 1 else "runs"
             text = f"{n_unmet} of {n} expectations are not met, in {n_runs} {runs}."
         if n_mild := len({each.expectation for each in self.warnings}):

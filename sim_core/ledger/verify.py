@@ -47,10 +47,13 @@ from quorumlab.sim_core.text.messages import shown
 
 Columns = Mapping[str, Any]
 """A row of the table `run`, unchecked."""
-MAX_RUNS, MAX_BLOCKS = 1_500, 10_000
-"""Maximum runs and stored blocks per batch. SQLite takes ever longer to parse a longer list of runs."""
-ROWS_AT_ONCE, SERIES_AT_ONCE = 1_000, 100
-"""Rows in memory while a table is streamed."""
+# Maximum runs and stored blocks per batch. SQLite takes ever longer to parse a longer list of runs.
+MAX_RUNS = 1_500
+MAX_BLOCKS = 10_000
+
+# Rows in memory while a table is streamed.
+ROWS_AT_ONCE = 1_000
+SERIES_AT_ONCE = 100
 
 
 @dataclass(frozen=True)
@@ -96,7 +99,8 @@ def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
         own = runs_at_once(model_of(run), run.steps)
         if len(batch) >= min(most, own):
             yield batch
-            batch, most = [], MAX_RUNS
+            batch = []
+            most = MAX_RUNS
         batch.append(run)
         most = min(most, own)
     if batch:
@@ -211,17 +215,17 @@ def _chain(
     model: Model, run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]
 ) -> Mismatches:
     """Yield a break for each digest or hash that differs from its recomputed value."""
-    own, digest = OwnEntries.of(model), Hashing.of(model).digest
-    wanted, number = own.kept(run["detail"]), run["id"]
+    own = OwnEntries.of(model)
+    digest = Hashing.of(model).digest
+    wanted = own.kept(run["detail"])
+    number = run["id"]
     kept = [
         (HASH_BYTES * index, kind, steps[kind.name].take, digest(kind.name, 0, b""))
         for index, kind in enumerate(own.entries)
         if kind.name in wanted
     ]
-    previous, sizes = (
-        first_hash(run["run_key"]),
-        [HASH_BYTES] * 2 + [HASH_BYTES * len(own.entries)],
-    )
+    previous = first_hash(run["run_key"])
+    sizes = [HASH_BYTES] * 2 + [HASH_BYTES * len(own.entries)]
     for step in range(run["steps"]):
         block = steps[BLOCKS.name].take(number, step)
         if not block:
@@ -253,7 +257,8 @@ def _series_chain(
 
     Runs of earlier releases have the blocks of all steps.
     """
-    kind, n_steps = STEP_METRIC.name, run["steps"]
+    kind = STEP_METRIC.name
+    n_steps = run["steps"]
     try:
         spans = spans_of(steps[SERIES.name].take_all(run["id"]))
     except ValueError as error:
@@ -262,7 +267,8 @@ def _series_chain(
     if n_steps != 1 and (beyond := [span for span in spans if span.end > n_steps]):
         step = max(n_steps, beyond[0].first)
         yield step, kind, f"unexpected {kind} rows of step {step}"
-    head, first = first_hash(run["run_key"]), 0
+    head = first_hash(run["run_key"])
+    first = 0
     blocks = steps[BLOCKS.name]
     next_block = blocks.stray(run["id"])
 
@@ -271,11 +277,13 @@ def _series_chain(
         return min(first, step), kind, f"{kind} entries of {place} do not match {what}"
 
     for step, digest in enumerate(series_digests(model, spans, 0, n_steps)):
-        previous, head = head, block_hash(head, step, digest)
+        previous = head
+        head = block_hash(head, step, digest)
         if step == next_block:
             if blocks.take(run["id"], step) != [(step, previous, head, digest)]:
                 yield unlike(f"block {step}")
-            first, next_block = step + 1, blocks.stray(run["id"])
+            first = step + 1
+            next_block = blocks.stray(run["id"])
         elif step % BLOCK_EVERY == 0:
             yield step, "block", f"block {step} is missing"
         if step + 1 in heads and heads[step + 1] != head.hex():

@@ -80,8 +80,10 @@ class LedgerWriter:
         self.last_seconds = 0.0
         self.counts = QueueCounts()
         self._pending: list[tuple[Claim, Segment, Future[None]]] = []
-        self._n_waiting_producers = self._n_bytes = 0
-        self._is_urgent = self._is_closed = False
+        self._n_waiting_producers = 0
+        self._n_bytes = 0
+        self._is_urgent = False
+        self._is_closed = False
         self._changed = threading.Condition()
         self._thread = threading.Thread(target=self._write, name="ledger-writer", daemon=True)
         self._thread.start()
@@ -146,7 +148,9 @@ class LedgerWriter:
                 self._changed.wait_for(lambda: self._pending or self._is_closed)
                 pause = began + self._flush_seconds - time.monotonic()
                 self._changed.wait_for(self._is_due, max(0.0, pause))
-                pending, self._pending, self._is_urgent = self._pending, [], False
+                pending = self._pending
+                self._pending = []
+                self._is_urgent = False
                 self._n_bytes = 0
                 self._changed.notify_all()
             if not pending:
@@ -177,7 +181,8 @@ class LedgerWriter:
         """Store small files before their results, so that no result lacks them."""
         if not results:
             return
-        files, new = RunFiles(self._ledger.workspace), {}
+        files = RunFiles(self._ledger.workspace)
+        new = {}
         for claim, segment in results:
             folder = files.of(claim.run_key, segment.next_step, claim.attempt)
             # If the claim is lost, the files that are there belong to another command's result.

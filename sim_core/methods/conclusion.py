@@ -18,12 +18,14 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import Doubt
 
-UNFINISHED, NO_FIT = "unfinished", "no-fit"
+UNFINISHED = "unfinished"
+NO_FIT = "no-fit"
 
 
 def findings_of(method: Method, so_far: History) -> Findings:
     """Return what a method concludes, with the warnings of the runs and of their inputs."""
-    found, name = method.conclude(so_far), so_far.name
+    found = method.conclude(so_far)
+    name = so_far.name
     warnings = [*warnings_of_runs(method, so_far.results), *found.warnings]
     if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):
         advice = f"Wait for its command, or continue it: quorumlab resume {name}"

@@ -43,11 +43,14 @@ class Continuation:
     """Whether a conflict makes `resume` start over and keep the old results. If not, it refuses."""
 
     def __init__(self, method: Method, planner: Planner) -> None:
-        self.method, self.config, self.planner = method, method.config, planner
+        self.method = method
+        self.config = method.config
+        self.planner = planner
 
     def changes(self, before: Continuation) -> dict[str, Any]:
         """Return the keys of the identity in which a stored study differs, with their stored values."""
-        old, new = before.method.identity(), self.method.identity()
+        old = before.method.identity()
+        new = self.method.identity()
         return {key: old.get(key) for key in old | new if old.get(key) != new.get(key)}
 
     def conflicts(self, before: Continuation) -> list[str]:

@@ -64,8 +64,11 @@ class History:
         self, ledger: Ledger, experiment: Experiment, results: ExperimentResults | None = None
     ) -> None:
         """Without `results`, the runs are read when they are first needed."""
-        self.ledger, self.experiment, self._given = ledger, experiment, results
-        self.name, self.memory = experiment.name, memory_of(experiment)
+        self.ledger = ledger
+        self.experiment = experiment
+        self._given = results
+        self.name = experiment.name
+        self.memory = memory_of(experiment)
         self.labels: list[str] = [point["label"] for point in experiment.points]
 
     @cached_property

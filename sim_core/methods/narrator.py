@@ -16,7 +16,8 @@ class Narrator:
     """The command of quorumlab that starts this kind of study."""
 
     def __init__(self, method: Method) -> None:
-        self.method, self.config = method, method.config
+        self.method = method
+        self.config = method.config
 
     def plan_notes(self, n_runs: int) -> list[Note]:
         """Return what a dry run says about the runs."""

@@ -34,7 +34,8 @@ class Planner:
     """Follows the number of replicates in the message about too many runs."""
 
     def __init__(self, method: Method) -> None:
-        self.method, self.config = method, method.config
+        self.method = method
+        self.config = method.config
 
     def plan(self, asked: Round) -> Plan:
         """Return the runs of a round, with their keys.
@@ -81,7 +82,8 @@ class Planner:
         Raises:
             ConfigurationError: it is above `limits.max_runs`, or the points do not fit into memory.
         """
-        n, limit = self.most_replicates, self.config.limits.max_runs
+        n = self.most_replicates
+        limit = self.config.limits.max_runs
         if n_points * n > limit:
             raise ConfigurationError(
                 f"{n_points} points x {n} replicates{self.limit_remark} are {n_points * n} runs, "

@@ -25,7 +25,8 @@ class Questions:
     """The answers for a study whose points can be compared as they are."""
 
     def __init__(self, method: Method) -> None:
-        self.method, self.config = method, method.config
+        self.method = method
+        self.config = method.config
 
     def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
         """Return those runs of the study `name` on which its points can be compared.
@@ -42,7 +43,8 @@ class Questions:
         Raises:
             UserError: the runs cannot be compared, or a point or a metric is unknown.
         """
-        records, time = self.comparable(so_far.records, so_far.name), self.config.output.time
+        records = self.comparable(so_far.records, so_far.name)
+        time = self.config.output.time
         means = so_far.results.points if records is so_far.records else ()
         return compared(so_far.ledger, so_far.labels, records, question, time, means)
 

@@ -17,7 +17,8 @@ from quorumlab.sim_core.text.doubts import Doubt
 
 def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
     """Say how many replicates there were, how they were seeded, and what limits them."""
-    records, is_one = so_far.records, len(so_far.labels) == 1
+    records = so_far.records
+    is_one = len(so_far.labels) == 1
     counts = span_of(Counter(record.point_index for record in records).values(), "replicate")
     text = f"{'We made' if is_one else 'Each had'} {counts}"
     if uses_no_randomness(records):

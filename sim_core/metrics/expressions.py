@@ -113,7 +113,8 @@ class Expression:
                 series[is_defined][-1:] if length <= step < (horizon or 0) else series[at == step]
             )
             return float(found[0]) if len(found) and not np.isnan(found[0]) else None
-        series, at = series[is_defined], at[is_defined]
+        series = series[is_defined]
+        at = at[is_defined]
         counts = np.ones(len(series))
         if self.window is not None:
             start, stop = self._bounds(length, horizon)
@@ -290,7 +291,9 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
         step = int(found[2])
         return Expression(AT, found[1].strip(), (step, step + 1 or None))
     function, name = call.groups()
-    window = condition = clock = None
+    window = None
+    condition = None
+    clock = None
 
     def is_name(part: str) -> bool:
         return part in known or part.strip() in known
@@ -298,8 +301,10 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
     if function == "mean" and not is_name(name) and (found := OVER.fullmatch(name)):
         name, clock = found.groups()
     if not is_name(name) and (found := CONDITION.fullmatch(name)):
-        name, condition = found[1], (found[2], float(found[3]))
+        name = found[1]
+        condition = (found[2], float(found[3]))
     if not is_name(name) and (found := WINDOW.fullmatch(name)):
         start, stop = (None if part is None else int(part) for part in found.group(2, 3))
-        name, window = found[1], (start, stop)
+        name = found[1]
+        window = (start, stop)
     return Expression(function, name if name in known else name.strip(), window, condition, clock)

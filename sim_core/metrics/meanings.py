@@ -103,7 +103,8 @@ class Meanings:
         >>> [str(meanings.of(name).better) for name in ("max(ill)", "argmax(ill)", "recall")]
         ['lower', 'neither', 'neither']
         """
-        outcome, meaning = self.outcome(name), self._of(name)
+        outcome = self.outcome(name)
+        meaning = self._of(name)
         if outcome is None or not outcome.detail:
             return meaning
         title = self._of(outcome.metric).title or outcome.metric.replace("_", " ")

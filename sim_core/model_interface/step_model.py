@@ -42,8 +42,11 @@ State = dict[str, Any]
 """Numbers and NumPy arrays, by name."""
 STEP = "step"
 """The name under which a checkpoint has the number of finished steps."""
-RESULT, NUMBER, SCALAR, ARRAY = "result", "number", "scalar", "array"
-"""Prefixes of the other names in a checkpoint. They tell what to restore from an array."""
+# Prefixes of the other names in a checkpoint. They tell what to restore from an array.
+RESULT = "result"
+NUMBER = "number"
+SCALAR = "scalar"
+ARRAY = "array"
 
 
 class StepModel(Model, Sizing):
@@ -99,8 +102,11 @@ class _SteppedRun:
     """One run of a `StepModel`. Between any two steps, its state is as a checkpoint holds it."""
 
     def __init__(self, model: StepModel, settings: Any, replicate: Replicate) -> None:
-        self._model, self._settings, self._replicate = model, settings, replicate
-        self._n_done, self._results = 0, dict[str, float]()
+        self._model = model
+        self._settings = settings
+        self._replicate = replicate
+        self._n_done = 0
+        self._results = dict[str, float]()
         if replicate.state is None:
             self._saved = _saved(self._call(model.first_state, self._generator(0)))
             return
@@ -123,7 +129,8 @@ class _SteppedRun:
         return [progress]
 
     def _step(self) -> dict[str, float]:
-        state, number = _restored(self._saved), self._n_done + 1
+        state = _restored(self._saved)
+        number = self._n_done + 1
         metrics = _numbers(self._call(self._model.step, state, self._generator(number)))
         if self._n_done and metrics.keys() != self._results.keys():
             raise ModelFailed(
@@ -131,7 +138,9 @@ class _SteppedRun:
                 f"{listed(sorted(metrics.keys() ^ self._results.keys()))}. Return the same names "
                 "in every step, with None for an undefined value"
             )
-        self._saved, self._results, self._n_done = _saved(state), metrics, number
+        self._saved = _saved(state)
+        self._results = metrics
+        self._n_done = number
         return metrics
 
     def _call(self, method: Callable[..., Any], *arguments: Any) -> Any:

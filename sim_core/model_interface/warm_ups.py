@@ -14,8 +14,10 @@ from quorumlab.sim_core.model_interface.simulation import Arrays
 INTERVENTION = "intervention"
 """The section of the settings that holds a change in mid-run. The engine knows this name for all
 models, as it knows `parameters`."""
-CHANGE_STEP, APPLY = "step", "apply"
-"""The keys of that section for the step of the change, and for a function that makes the change."""
+# The keys of that section for the step of the change, and for a function that makes the change.
+CHANGE_STEP = "step"
+APPLY = "apply"
+
 WRITTEN_AGAIN = "written-again"
 """The code of the warning that the check of a warm-up has changed a file outside the project."""
 

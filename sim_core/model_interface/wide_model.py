@@ -86,7 +86,8 @@ class Model(
         """Simulate a few steps for a dry run."""
         simulation = self.start(settings, [Replicate(seed, 0)], ExecutionOptions())
         simulation.advance(1, after_step)  # not timed: the first step compiles code
-        started, steps = time.perf_counter(), settings.simulation.steps
+        started = time.perf_counter()
+        steps = settings.simulation.steps
         last = min(REHEARSED_STEPS, steps)
         (progress,) = simulation.advance(last, after_step)
         seconds = (time.perf_counter() - started) / max(1, last - 1) * steps

@@ -24,7 +24,8 @@ from quorumlab.sim_core.text.durations import in_units
 
 STACK_SECONDS = 30.0
 """How long to wait for a stack. A cluster starts a process for it."""
-LATE_FACTOR, LATE_SECONDS = 5, 10.0
+LATE_FACTOR = 5
+LATE_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -150,7 +151,8 @@ class ActivityFiles:
             FileWriteError: the workspace cannot be written.
         """
         question = self.folder / "stacks" / f"{run_key}.{os.getpid()}.question"
-        answer, end = question.with_suffix(".answer"), time.monotonic() + STACK_SECONDS
+        answer = question.with_suffix(".answer")
+        end = time.monotonic() + STACK_SECONDS
         write_whole(question, "")
         try:
             while not answer.exists() and is_executing() and time.monotonic() < end:

@@ -233,7 +233,8 @@ class SharedSteps:
         for group in prefix_batches(specs):
             kept: list[Segment] = []
             for spec in group:
-                own, others = shared_steps(spec), [other for other in group if other is not spec]
+                own = shared_steps(spec)
+                others = [other for other in group if other is not spec]
                 self._cuts[spec.run_key] = frozenset(min(own, shared_steps(o)) for o in others)
                 self._kept[spec.run_key] = kept
 
@@ -254,7 +255,8 @@ class SharedSteps:
 
     def reuse(self, spec: RunSpec) -> Iterator[Segment]:
         """Yield cached segments, rehashed for this run. A run always simulates its own last segment."""
-        head, last = first_hash(spec.run_key), shared_steps(spec)
+        head = first_hash(spec.run_key)
+        last = shared_steps(spec)
         for segment in self._kept[spec.run_key]:
             if segment.next_step > last or segment.next_step == spec.steps:
                 return

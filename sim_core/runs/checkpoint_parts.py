@@ -30,7 +30,9 @@ class CheckpointPart(FilePart):
 def in_parts(segment: Segment) -> Iterator[CheckpointPart | Segment]:
     """Yield the parts of a segment's checkpoint, if it has any, and the segment without them."""
     if isinstance(segment.checkpoint, LargeCheckpoint):
-        key, step, position = segment.run_key, segment.next_step, 0
+        key = segment.run_key
+        step = segment.next_step
+        position = 0
         for part in segment.checkpoint.parts:
             yield CheckpointPart(key, "checkpoint", position, part, step)
             position += len(part)
@@ -53,7 +55,8 @@ class Arrivals:
         Raises:
             FileWriteError: it cannot be written.
         """
-        pieces, is_first = [LENGTH.pack(len(part.content)), part.content], part.position == 0
+        pieces = [LENGTH.pack(len(part.content)), part.content]
+        is_first = part.position == 0
         if is_first:
             path = self._folder.temporary(part.run_key, part.step, epoch)
             self.begun[part.run_key] = Begun(path, hashlib.sha256())

@@ -119,7 +119,8 @@ class Checkpoint:
 def encode(checkpoint: Checkpoint) -> bytes:
     """Return a checkpoint as bytes."""
     arrays = {name: _pack(array) for name, array in checkpoint.state.items()}
-    head, state = checkpoint.head, checkpoint.state
+    head = checkpoint.head
+    state = checkpoint.state
     content = _encoded(_Content(SCHEMA, checkpoint.run_key, checkpoint.step, head, arrays))
     return LargeCheckpoint.of(content, state.parts) if isinstance(state, LargeState) else content
 
@@ -176,7 +177,8 @@ def next_step(content: bytes) -> int:
 def rebind_to_run(content: bytes, run_key: str, head: bytes) -> bytes:
     """Return an unsigned checkpoint as that of another run, which has the same state at this step."""
     found = msgspec.msgpack.decode(_expand(content), type=_Content)
-    found.run_key, found.head = run_key, head
+    found.run_key = run_key
+    found.head = head
     return _encoded(found)
 
 
@@ -351,6 +353,7 @@ def _read_large(file: IO[bytes], path: Path) -> tuple[bytes, str]:
     digest = hashlib.sha256()
     file.seek(0)
     deque(read_parts(file, digest.update), maxlen=0)
-    parts, content = StoredParts(path.absolute(), digest.hexdigest()), file.read()
+    parts = StoredParts(path.absolute(), digest.hexdigest())
+    content = file.read()
     digest.update(content)
     return LargeCheckpoint.of(content, parts, parts.sha256), digest.hexdigest()

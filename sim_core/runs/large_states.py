@@ -50,8 +50,10 @@ from quorumlab.sim_core.model_interface.simulation import Arrays
 
 MAGIC = b"quorumlab parts 1\n"
 LENGTH = struct.Struct("<I")
-PART_BYTES, SAMPLE_BYTES = 2**20, 2**14
-LEVEL, QUICK_LEVEL = 1, -20
+PART_BYTES = 2**20
+SAMPLE_BYTES = 2**14
+LEVEL = 1
+QUICK_LEVEL = -20
 NOISE = 0.75
 """A part whose sample keeps this share of its size is only searched for long repetitions."""
 Parts = Iterable[bytes]
@@ -77,7 +79,8 @@ class LargeCheckpoint(bytes):
     def of(cls, content: bytes, parts: Parts, parts_sha256: str = "") -> LargeCheckpoint:
         """Return a checkpoint with its parts."""
         made = cls(content)
-        made.parts, made.parts_sha256 = parts, parts_sha256
+        made.parts = parts
+        made.parts_sha256 = parts_sha256
         return made
 
 
@@ -92,9 +95,11 @@ class TakenFile:
     def __iter__(self) -> Iterator[bytes]:
         """Yield the parts."""
         usual, quick = (zstandard.ZstdCompressor(level=each) for each in (LEVEL, QUICK_LEVEL))
-        buffer, position = memoryview(bytearray(PART_BYTES)), 0
+        buffer = memoryview(bytearray(PART_BYTES))
+        position = 0
         while size := os.preadv(self._descriptor, [buffer], position):
-            piece, position = buffer[:size], position + size
+            piece = buffer[:size]
+            position = position + size
             is_noise = len(usual.compress(piece[:SAMPLE_BYTES])) > NOISE * SAMPLE_BYTES
             yield (quick if is_noise else usual).compress(piece)
 
@@ -112,7 +117,8 @@ class StoredParts:
         Raises:
             CheckpointMismatch: the file is no longer the one whose signature was checked.
         """
-        digest, expected = hashlib.sha256(), f"parts with SHA-256 {self.sha256}"
+        digest = hashlib.sha256()
+        expected = f"parts with SHA-256 {self.sha256}"
         try:
             with self.path.open("rb") as file:
                 yield from read_parts(file, digest.update)

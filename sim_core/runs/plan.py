@@ -209,7 +209,8 @@ def plan_runs(
 def _check_slice(
     config: ExperimentConfig, points: Sequence[Point], configs: Sequence[ModelSettings]
 ) -> None:
-    where, key = config.comparison.where, "comparison.where"
+    where = config.comparison.where
+    key = "comparison.where"
     if not where:
         return
     if not config.can_be_sliced:
@@ -331,7 +332,8 @@ def result_relevant(config: ModelSettings) -> dict[str, Any]:
 
 def _key_text(config: ModelSettings, *, has_draws: bool) -> KeyText:
     """Return the canonical JSON of a point's runs up to their replicate and seed, which come last."""
-    version, mark = load_model(config.model).version(), "\0 the draw"
+    version = load_model(config.model).version()
+    mark = "\0 the draw"
     settings = result_relevant(config) | ({DRAWN: mark} if has_draws else {})
     # Canonical JSON sorts its keys, so replicate and seed come last. The text before them is the
     # same for all runs of a point, and is made only once.

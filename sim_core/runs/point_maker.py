@@ -55,7 +55,9 @@ class PointMaker:
         """
         self._override = override
         self.base = config.model_dump(mode="json")
-        self._factors, self._groups, self._place = factors, groups, place
+        self._factors = factors
+        self._groups = groups
+        self._place = place
         self._compose = cache(lambda choices: compose(list(choices)))
 
     def _choices(self, row: Sequence[Any]) -> tuple[str, ...]:
@@ -108,7 +110,8 @@ class PointMaker:
         Raises:
             ConfigurationError: its values do not go together.
         """
-        base, cells = self.composed(row), zip(self._factors, row, strict=True)
+        base = self.composed(row)
+        cells = zip(self._factors, row, strict=True)
         given = {key: v for key, v in cells if key not in self._groups and v is not KEEP}
         for key in given:
             _expect_key(base, key, self._place)
@@ -164,7 +167,8 @@ def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[s
         ConfigurationError: one of them is not a setting of points.
     """
     none: dict[str, Any] = {INTERPOLATIONS: {}, INTERVENTION: {}}  # empty ones are left out
-    base, theirs = {**none, **base}, none | other.model_dump(mode="json")
+    base = {**none, **base}
+    theirs = none | other.model_dump(mode="json")
     changed = {key: value for key, value in theirs.items() if value != base[key]}
     if beyond := changed.keys() - other.settings.model_fields.keys():
         raise ConfigurationError(

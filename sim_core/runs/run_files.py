@@ -230,7 +230,8 @@ class RunFiles:
         Raises:
             FileWriteError: the disk is full.
         """
-        folder, files = self.of(run_key, horizon, attempt), self.stored(run_key, horizon, attempt)
+        folder = self.of(run_key, horizon, attempt)
+        files = self.stored(run_key, horizon, attempt)
         packed = {file.name: file.read_bytes() for file in files if not file.path.is_file()}
         if packed and not os.access(self.folder, os.W_OK):
             folder = Path(tempfile.mkdtemp(dir=_for_this_process().path))
@@ -290,7 +291,8 @@ def _expect_inside(names: Iterable[str]) -> None:
 
 
 def _recorded_files(folder: Path) -> dict[str, Path]:
-    record, files = _record_of(folder), _files_in(folder)
+    record = _record_of(folder)
+    files = _files_in(folder)
     return {n: path for n, path in files.items() if record is None or content_hash(n) in record}
 
 
@@ -299,7 +301,8 @@ def stored_files(folder: Path) -> list[Path]:
 
     Earlier releases and archives have no record. There, only what was printed is known to be the run's.
     """
-    record, files = _record_of(folder), _files_in(folder)
+    record = _record_of(folder)
+    files = _files_in(folder)
     if record is None:
         return [path for name, path in files.items() if name == PRINTED]
     hashes = {path: record.get(content_hash(name)) for name, path in files.items()}

@@ -55,9 +55,13 @@ if TYPE_CHECKING:  # PyArrow is slow to import, and most runs have no tables
     import pyarrow as pa
 
 Numbers = Sequence[float] | NDArray[np.float64]
-MISSING, UNDEFINED, THERE = "missing", "undefined", "there"
-"""The words that stand in a `Difference` where a run has no number."""
-LENGTH, HEAD = "the number of steps", "the ledger head"
+# The words that stand in a `Difference` where a run has no number.
+MISSING = "missing"
+UNDEFINED = "undefined"
+THERE = "there"
+
+LENGTH = "the number of steps"
+HEAD = "the ledger head"
 
 
 class Tolerance(NamedTuple):
@@ -201,7 +205,8 @@ def compare_contents(
             if name in then and name in now:
                 found[part, name] = list(_of_both(part, name, old, new, tolerance))
                 continue
-            was, is_now = _presence(part, name, then), _presence(part, name, now)
+            was = _presence(part, name, then)
+            is_now = _presence(part, name, now)
             if not (old_is_stored and was == UNDEFINED):
                 found[part, name] = [Difference(part, name, was, is_now)]
     return RunComparison([each for own in found.values() for each in own], list(found))
@@ -237,7 +242,8 @@ def _of_both(
 ) -> Iterator[Difference]:
     """Yield the differences in a thing that both runs have."""
     if part is Part.RESULT:
-        then, now = old.results[name], new.results[name]
+        then = old.results[name]
+        now = new.results[name]
         if _shown(then) != _shown(now):
             is_rounding = tolerance and _are_close(_array([then]), _array([now]), tolerance)[0]
             yield Difference(part, name, _shown(then), _shown(now), is_rounding=bool(is_rounding))
@@ -258,7 +264,8 @@ def _of_series(
 ) -> Iterator[Difference]:
     n = max(len(old), len(new))
     then, now = (np.pad(_array(x), (0, n - len(x)), constant_values=np.nan) for x in (old, new))
-    is_equal, is_close = _are_close(then, now, None), _are_close(then, now, tolerance)
+    is_equal = _are_close(then, now, None)
+    is_close = _are_close(then, now, tolerance)
     for place in sorted({int(each.argmin()) for each in (is_equal, is_close) if not each.all()}):
         values = _shown(float(then[place])), _shown(float(now[place]))
         index = place if n > 1 else None
@@ -271,7 +278,8 @@ def _is_rounded_table(
     """Return whether two tables differ only in their columns of floats, and within the tolerance."""
     if tolerance is None:
         return False
-    then, now = old.read_table(name), new.read_table(name)
+    then = old.read_table(name)
+    now = new.read_table(name)
     if then is None or now is None:  # a hash alone cannot tell how large the difference is
         return False
     import pyarrow as pa

@@ -58,7 +58,8 @@ def series_blocks(
     """Extend a chain by steps `first` to `last - 1`. Return the blocks to store, and the new head."""
     stored = []
     for step, digest in enumerate(series_digests(model, spans, first, last), first):
-        previous, head = head, block_hash(head, step, digest)
+        previous = head
+        head = block_hash(head, step, digest)
         if step % BLOCK_EVERY == 0:
             stored.append(Block(step, previous, head, digest))
     return tuple(stored), head
@@ -66,7 +67,8 @@ def series_blocks(
 
 def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -> Iterator[bytes]:
     """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
-    digest, kind = Hashing.of(model).digest, STEP_METRIC.name
+    digest = Hashing.of(model).digest
+    kind = STEP_METRIC.name
     if last - first == 1:
         parts = _records(spans, 0, max((span.end for span in spans), default=0))
         records = b"".join(chain.from_iterable(steps for n, steps in parts if n))

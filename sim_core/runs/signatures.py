@@ -42,7 +42,8 @@ from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.system.folders.user_folders import is_writable, private_folder
 
 KEY_FILE = "QUORUMLAB_CHECKPOINT_KEY_FILE"
-SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16
+SIGNATURE_BYTES = 32
+MIN_KEY_BYTES = 16
 
 
 def signed(segment: Segment, model: Model, begun: Begun | None = None) -> Segment:
@@ -65,10 +66,12 @@ def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
     """
     if not Checkpointing.of(model).state_is_code:
         return stored
-    content, signature = stored[:-SIGNATURE_BYTES], stored[-SIGNATURE_BYTES:]
+    content = stored[:-SIGNATURE_BYTES]
+    signature = stored[-SIGNATURE_BYTES:]
     parts_sha256 = ""
     if isinstance(stored, LargeCheckpoint):
-        content, parts_sha256 = LargeCheckpoint.of(content, stored.parts), stored.parts_sha256
+        content = LargeCheckpoint.of(content, stored.parts)
+        parts_sha256 = stored.parts_sha256
     own = _signature(content, run_key, next_step(content), parts_sha256)
     if not hmac.compare_digest(signature, own):
         expected = f"this run's signature with the key {_key_file()}"

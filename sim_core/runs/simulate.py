@@ -189,9 +189,11 @@ def simulate_replicates(
         RunTimeout: a run exceeded `spec.max_seconds`, not counting the time between segments.
         RunTooLarge: the process exceeds `spec.memory_mb` after a segment other than the last.
     """
-    mark, cpu_mark = clock(), time.process_time()
+    mark = clock()
+    cpu_mark = time.process_time()
     specs = [run.resolved() for run in specs]
-    spec, n_runs = specs[0], len(specs)
+    spec = specs[0]
+    n_runs = len(specs)
     deadline = mark + spec.max_seconds * n_runs
     starts = [
         Checkpoint(run.run_key, 0, first_hash(run.run_key), {})
@@ -199,7 +201,8 @@ def simulate_replicates(
         else decode(content, run.run_key, run.model)
         for run, content in zip(specs, checkpoints, strict=True)
     ]
-    step, heads = starts[0].step, [each.head for each in starts]
+    step = starts[0].step
+    heads = [each.head for each in starts]
     replicates = [
         Replicate(run.seed, run.replicate, each.state or None)
         for run, each in zip(specs, starts, strict=True)
@@ -225,17 +228,21 @@ def simulate_replicates(
             raise RunTimeout(run=spec.run_key[:12], limit=limit, step=n_done, steps=spec.steps)
 
     while True:
-        first, step = step, next_end(spec, step, cuts)
+        first = step
+        step = next_end(spec, step, cuts)
         for run in specs:
             fault_point(f"segment.{run.replicate}")
         advanced = deque(simulation.advance(step, after_step))
         # The model may have stopped before the step that was asked for, to save a checkpoint.
         step = advanced[0].step or step
-        seconds, cpu_seconds = clock() - mark, time.process_time() - cpu_mark
-        peak_mb, loading = peak_rss_mb(), min(seconds, start_seconds)
+        seconds = clock() - mark
+        cpu_seconds = time.process_time() - cpu_mark
+        peak_mb = peak_rss_mb()
+        loading = min(seconds, start_seconds)
         for index, run in enumerate(specs):
             progress = advanced.popleft()  # release each early: states can be large
-            cpu, rss = cpu_seconds / n_runs + progress.cpu_seconds, peak_mb + progress.rss_mb
+            cpu = cpu_seconds / n_runs + progress.cpu_seconds
+            rss = peak_mb + progress.rss_mb
             wall = seconds / n_runs + progress.ahead_seconds
             used = Resources(wall, cpu, rss, loading / n_runs, progress.isolation_seconds)
             if progress.has_started_over:
@@ -258,14 +265,17 @@ def simulate_replicates(
             )
         now = clock()
         deadline += now - mark - seconds  # time spent in the consumer does not count
-        mark, cpu_mark, start_seconds = now, time.process_time(), 0.0
+        mark = now
+        cpu_mark = time.process_time()
+        start_seconds = 0.0
 
 
 def _segment(
     run: RunSpec, progress: Progress, first: int, step: int, head: bytes, used: Resources
 ) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
-    model, series = run.model, {}
+    model = run.model
+    series = {}
     if OwnEntries.of(model).has_series:
         # A function is a run of one step, and the lists that it returns may have any length.
         is_one_call = run.steps == 1 and progress.state is None

@@ -56,7 +56,8 @@ class WatchedRuns:
     """A simulation of runs that advance together, which notes how far they are."""
 
     def __init__(self, specs: Sequence[RunSpec]) -> None:
-        self.specs, self.began = specs, time.monotonic()
+        self.specs = specs
+        self.began = time.monotonic()
         self._thread = threading.get_ident()
         self._simulation: Simulation | None = None
         self._step = 0
@@ -72,7 +73,8 @@ class WatchedRuns:
         """Do as `Simulation.advance`."""
 
         def note(step: int) -> None:
-            self._step, self._step_began = step, time.monotonic()
+            self._step = step
+            self._step_began = time.monotonic()
             after_step(step)
 
         assert self._simulation is not None
@@ -84,7 +86,8 @@ class WatchedRuns:
 
     def is_overdue(self) -> bool:
         """Return whether a run is stuck in a step. It checks its own time limit only between steps."""
-        began, limit = self._step_began, self.specs[0].max_seconds + SLOW_SECONDS
+        began = self._step_began
+        limit = self.specs[0].max_seconds + SLOW_SECONDS
         is_possible = len(self.specs) == 1 and not isinstance(self._simulation, SeparateProcess)
         return is_possible and began is not None and time.monotonic() - began > limit
 
@@ -106,7 +109,8 @@ class Watch:
 
     def __init__(self, movable: Iterable[str] = ()) -> None:
         """`movable` has the keys of the runs that may be left to other workers."""
-        self._movable, self._returned = dict.fromkeys(movable), set[str]()
+        self._movable = dict.fromkeys(movable)
+        self._returned = set[str]()
         self._lock = threading.Lock()
         self.current: WatchedRuns | None = None
 
@@ -120,13 +124,15 @@ class Watch:
         """Say what is being executed, if anything. If that is slow, give up the runs behind it."""
         if (current := self.current) is None:
             return None
-        seconds, look = time.monotonic() - current.began, current.look()
+        seconds = time.monotonic() - current.began
+        look = current.look()
         with self._lock:
             if current is not self.current:  # the look may have been of the next run
                 return None
             returned = tuple(self._movable) if seconds >= SLOW_SECONDS else ()
             if returned:
-                self._returned, self._movable = set(returned), {}
+                self._returned = set(returned)
+                self._movable = {}
         keys = tuple(spec.run_key for spec in current.specs)
         return Heartbeat(keys, seconds, look, returned, current.is_overdue(), _is_compiling())
 

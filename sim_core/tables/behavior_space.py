@@ -32,11 +32,13 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.tables.numbers import canonical
 from quorumlab.sim_core.text.messages import shown
 
-RUN, STEP = "[run number]", "[step]"
+RUN = "[run number]"
+STEP = "[step]"
 LENGTHS = ("[steps]", "[total steps]")
 EVERY_STEP = "[all run data]"
 ONLY_THE_END = ("[initial & final values]", "[final value]")
-REPORTER, FINAL = "[reporter]", "[final]"
+REPORTER = "[reporter]"
+FINAL = "[final]"
 TITLE_ROWS = 20
 """NetLogo writes six, and people add their own."""
 AS_WRITTEN = "Use the file as NetLogo wrote it, or the experiment's table output"
@@ -84,7 +86,8 @@ def _from_the_run_numbers(rows: Sequence[Row]) -> list[Row]:
 
 def _columns_of_runs(numbers: Row) -> list[tuple[str, slice]]:
     """Return the number of each run, and its columns."""
-    runs, start = [], 1
+    runs = []
+    start = 1
     for number, cells in groupby(numbers[1:]):
         end = start + len(list(cells))
         runs.append((number, slice(start, end)))

@@ -204,7 +204,8 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     notes = []
     table = as_table(rows)
     if table:
-        given, rows = table, [_trimmed(row) for row in table]
+        given = table
+        rows = [_trimmed(row) for row in table]
         notes.append("spreadsheet output, with the rows that its table output would have")
     start = _header_index(rows, keys)
     header = rows[start]
@@ -270,7 +271,8 @@ def _trimmed(row: Sequence[object]) -> Row:
 
 def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
     """Return the index of the row that has the named columns, or of the fullest above the data."""
-    head, wanted = rows[:SAMPLE], set(map(folded, keys))
+    head = rows[:SAMPLE]
+    wanted = set(map(folded, keys))
     if not any(head):
         raise UserError("it is empty")
     for index, row in enumerate(head):
@@ -278,7 +280,8 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
             return index
     table = [row for row in head if row and not _is_comment(row)] or list(filter(None, head))
     ((width, _),) = Counter(map(len, reversed(table))).most_common(1)
-    best, most = None, 0
+    best = None
+    most = 0
     for index, row in enumerate(head):
         n_cells = sum(map(bool, row))
         if wanted and len(row) >= width and wanted <= set(map(folded, row)):
@@ -291,7 +294,8 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
             break
         is_after_gap = index > 0 and not head[index - 1]
         if n_cells > most or (n_cells == most > 0 and is_after_gap):
-            best, most = index, n_cells
+            best = index
+            most = n_cells
     if best is None:
         other = (
             f"No row names {listed(keys)}"

@@ -113,7 +113,8 @@ def _likely(readings: dict[str, list[datetime]]) -> dict[str, list[datetime]]:
 
 
 def _in_order(cells: Sequence[str], order: str) -> list[datetime]:
-    days, clocks = [], []
+    days = []
+    clocks = []
     for cell in map(str.lower, cells):
         clock = CLOCK.search(cell)
         day = _day(cell[: clock.start()] if clock else cell, order)

@@ -33,17 +33,20 @@ def expect_none_as_a_value(frame: pd.DataFrame, name: str, runs: Sequence[str]) 
     Raises:
         UserError: they look like merged cells, rows of totals or omissions.
     """
-    cells, is_empty = frame[name].tolist(), frame[name] == ""
+    cells = frame[name].tolist()
+    is_empty = frame[name] == ""
     if not is_empty.any():
         return
     of_runs = frame.drop_duplicates([name, *runs]) if runs else frame  # runs differ in length
     lacks_run = is_empty & (frame[list(runs)] == "").any(axis=1)
     is_blank = is_empty & (frame.drop(columns=list(runs)) == "").all(axis=1)
-    row, advice = is_empty.idxmax(), f"Fill it in, or remove the row. {IF_A_VALUE}"
+    row = is_empty.idxmax()
+    advice = f"Fill it in, or remove the row. {IF_A_VALUE}"
     if _look_merged(cells) and not _share_seeds(of_runs, name, runs):
         advice = f"If it continues the cell above, as merged cells do, fill it in. {IF_A_VALUE}"
     elif lacks_run.any():
-        row, advice = lacks_run.idxmax(), "Fill it in, or remove the row if it is a total"
+        row = lacks_run.idxmax()
+        advice = "Fill it in, or remove the row if it is a total"
     elif _look_like_totals(cells):
         advice = f"If such rows have totals or units, remove them. {IF_A_VALUE}"
     elif not _are_rare(of_runs[name].tolist()) and not is_blank[is_empty].all():

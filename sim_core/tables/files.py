@@ -16,7 +16,10 @@ from quorumlab.sim_core.tables.cells import Cells
 from quorumlab.sim_core.tables.layouts import named
 from quorumlab.sim_core.text.messages import listed
 
-FILE, NAME, NUMBER, PART = "file", "file name", "file number", "file_part"
+FILE = "file"
+NAME = "file name"
+NUMBER = "file number"
+PART = "file_part"
 NUMBERS = re.compile(r"(\d+(?:\.\d+)?)")
 ENDINGS = re.compile(r"(\.[A-Za-z]\w*)+$")
 

@@ -87,7 +87,8 @@ def _by_format(
 def _decoded(content: bytes) -> tuple[str, list[str]]:
     encoding = json.detect_encoding(content)  # by the byte order mark, or by the zero bytes
     try:
-        text, notes = content.decode(encoding), [] if "8" in encoding else [encoding.upper()]
+        text = content.decode(encoding)
+        notes = [] if "8" in encoding else [encoding.upper()]
     except UnicodeDecodeError:
         text = content.removeprefix(codecs.BOM_UTF8).decode(FALLBACK_ENCODING, "backslashreplace")
         notes = ["not UTF-8, read as Windows-1252"]
@@ -104,7 +105,8 @@ def _delimited(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:
     if 2 * sum(bool(WRAPPED.fullmatch(line)) for line in head) > len(head):
         text = "\n".join(row[0] if row else "" for row in rows_within(_rows(text, ";"), max_rows))
     if declared := re.match(r'"?sep=(.)"?[^\w\r\n]*(?=[\r\n])', text, re.IGNORECASE):
-        separator, text = declared[1], text[declared.end() :]
+        separator = declared[1]
+        text = text[declared.end() :]
     else:
         separator = _separator(text[:HEAD_CHARACTERS])
     rows = rows_within(_rows(text, separator), max_rows)
@@ -205,12 +207,16 @@ def _json(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:
 def _documents(text: str, max_rows: int | None) -> list[Any]:
     decoder = json.JSONDecoder(parse_float=str, parse_int=str, parse_constant=str)
     if max_rows is not None:  # count the items of a list, before all of them take memory
-        before, comma, n_items = re.match(r"\s*\[\s*(?=[\[{])", text), re.compile(r"\s*,\s*"), 0
+        before = re.match(r"\s*\[\s*(?=[\[{])", text)
+        comma = re.compile(r"\s*,\s*")
+        n_items = 0
         while before:
             before = comma.match(text, decoder.raw_decode(text, before.end())[1])
             n_items += 1
             check_rows(n_items - ROWS_AROUND, max_rows)
-    documents, position, visible = [], 0, re.compile(r"\S")
+    documents = []
+    position = 0
+    visible = re.compile(r"\S")
     while start := visible.search(text, position):
         document, position = decoder.raw_decode(text, start.start())
         documents.append(document)

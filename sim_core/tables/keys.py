@@ -27,7 +27,8 @@ def without_blank_rows(cells: Cells) -> Cells:
 
 def without_parents(cells: Cells, layout: Layout) -> Cells:
     """Return the table without the runs that only hold others together."""
-    parent, run = named(layouts.PARENT, cells.names), named(layout.run, cells.names)
+    parent = named(layouts.PARENT, cells.names)
+    run = named(layout.run, cells.names)
     if not parent or not run:
         return cells
     is_parent = cells.frame[run[0]].isin(cells.frame[parent[0]])

@@ -21,7 +21,8 @@ def with_a_column_per_metric(cells: Cells, request: Request) -> Cells:
     """Return the table with its values side by side, if one column names what each row measures."""
     if set(OMNET) <= set(cells.names):
         return _of_omnet(cells)
-    names, values = named(NAMES, cells.names), named("value", cells.names)
+    names = named(NAMES, cells.names)
+    values = named("value", cells.names)
     asked = {cells.find(name) for name in (*request.points, *request.seeds, *request.metrics)}
     if not names or not values or names[0] in cells.numeric or asked & {names[0], values[0]}:
         return cells
@@ -82,7 +83,8 @@ def without_summaries(cells: Cells) -> Cells:
             cells = cells.without_remarks(column.index[column.isin(words)].tolist())
     for name in named(layouts.RUNS, cells.names):
         is_summary = cells.frame[name] == ""
-        runs, rest = cells.frame[~is_summary], cells.frame[is_summary]
+        runs = cells.frame[~is_summary]
+        rest = cells.frame[is_summary]
         own = [n for n in cells.names if rest[n].any() and not runs[n].any()] if len(rest) else []
         if own and len(runs) > len(rest):
             note = f"without {len(rest):,} summary {'row' if len(rest) == 1 else 'rows'}"

@@ -31,7 +31,8 @@ from quorumlab.sim_core.tables.request import NONE, ROW, Request
 from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.text.messages import listed
 
-LONG_COUNT, MAX_GUESSES = 5, 3
+LONG_COUNT = 5
+MAX_GUESSES = 3
 IDS = ("id", "uid", "uuid")
 NO_POINTS = rf"{layouts.SEEDS}|{layouts.RUNS}|{FILE}|date|timestamp|(start|end)_time"
 

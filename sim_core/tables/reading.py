@@ -88,7 +88,9 @@ class _Table:
     """A table whose points are known."""
 
     def __init__(self, cells: Cells, roles: Roles, request: Request) -> None:
-        self.cells, self.roles, self.request = cells, roles, request
+        self.cells = cells
+        self.roles = roles
+        self.request = request
         self.shape = Structure(cells.frame, cells.decimal)
         asked = {cells.find(metric) for metric in request.metrics}
         self.free = [n for n in cells.names if n not in (*roles.points, *roles.runs, *asked)]
@@ -100,7 +102,8 @@ class _Table:
         Raises:
             UserError: they do, and the user has not named the points.
         """
-        shape, points = self.shape, self.roles.points
+        shape = self.shape
+        points = self.roles.points
         names = [] if self.roles.declared else [n for n in self.roles.metrics if n in self.free]
         fixed = [n for n in names if not runs or not shape.varies(n, [*points, *runs])]
         rows = (
@@ -125,7 +128,8 @@ class _Table:
             name for name in self.free if name in self.cells.numeric and shape.varies(name, keys)
         ]
         for name in [*named(layouts.STEPS, free), *named(layouts.COUNTERS, free)]:
-            n, fewest = shape.n_groups([name]), FEWEST_STEPS.get(name.lower(), FEWEST_STEPS[""])
+            n = shape.n_groups([name])
+            fewest = FEWEST_STEPS.get(name.lower(), FEWEST_STEPS[""])
             is_long = n >= fewest or (n > 2 and shape.counts_by_one(name))
             if named(layouts.STEPS, [name]) or (is_long and shape.counts(name, keys)):
                 return name
@@ -133,7 +137,9 @@ class _Table:
 
     def with_several_rows(self) -> Reading:
         """Read a table in which a run has several rows: steps, members, or both."""
-        shape, roles, request = self.shape, self.roles, self.request
+        shape = self.shape
+        roles = self.roles
+        request = self.request
         step = self.cells.columns([request.step])[0] if request.step else None
         runs = [name for name in roles.runs if name != step]
         step = step or self.step([*roles.points, *runs])
@@ -171,7 +177,8 @@ class _Table:
         self, names: Sequence[str], keys: Sequence[str], members: Sequence[str]
     ) -> list[str]:
         """Return the columns that take the same values in all runs, and are no property of a member."""
-        shape, found = self.shape, list[str]()
+        shape = self.shape
+        found = list[str]()
         for name in names:
             is_new = shape.varies(name, [*keys, *members, *found])
             is_few = 2 * shape.n_groups([name]) <= len(self.cells.frame)
@@ -189,7 +196,9 @@ class _Table:
 
     def with_one_row(self, *, is_numbered: bool) -> Reading:
         """Read a table in which each row seems to be a run, unless its structure speaks against that."""
-        shape, roles, points = self.shape, self.roles, self.roles.points
+        shape = self.shape
+        roles = self.roles
+        points = self.roles.points
         if is_numbered:
             steps = [n for n in named(layouts.STEPS, roles.seeds) if shape.varies(n, points)]
             is_repeated = not roles.seeds and not shape.is_key([*points, *roles.runs])
@@ -237,7 +246,8 @@ class _Table:
         return Reading(bookkeeping=[*counters, *copies], may_pair=shared, warnings=warnings)
 
     def _is_counter(self, name: str) -> bool:
-        shape, points = self.shape, self.roles.points
+        shape = self.shape
+        points = self.roles.points
         if name not in self.cells.numeric or shape.sizes(points).max() < 2:
             return False
         if named(CLOCKS, [name]):
@@ -257,7 +267,8 @@ class _Table:
     def _why_not_independent(
         self, inner: Sequence[str], counters: Sequence[str], groups: Sequence[str]
     ) -> str:
-        shape, points = self.shape, self.roles.points
+        shape = self.shape
+        points = self.roles.points
         results = [name for name in self.results if name not in (*counters, *groups)][:MAX_TESTED]
         if self.roles.declared or self.cells.settings:
             return ""  # the tool says what a run is

@@ -70,7 +70,8 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     is_one_point = request.points == (NONE,) and not cells.find(NONE)
     is_by_row = request.runs == (ROW,) and not cells.find(ROW)
     points = [] if is_one_point else cells.columns(request.points)
-    seeds, chosen = cells.columns(request.seeds), [] if is_by_row else cells.columns(request.runs)
+    seeds = cells.columns(request.seeds)
+    chosen = [] if is_by_row else cells.columns(request.runs)
     taken = {*points, *seeds, *chosen, *map(cells.find, request.metrics)}
     free = [name for name in cells.names if name not in taken]
     state = next((name for name in named(layouts.STATES, free) if _is_state(cells, name)), None)

@@ -42,11 +42,14 @@ from quorumlab.sim_core.tables.structure import Structure
 from quorumlab.sim_core.tables.wide import long_form
 from quorumlab.sim_core.text.messages import listed
 
-OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
-"""An outlier is this many times as far from the median as any other run of its point."""
+# An outlier is this many times as far from the median as any other run of its point.
+OUTLIER_FACTOR = 10
+MIN_RUNS_FOR_OUTLIER = 5
+
 NEAR = 0.1
 """Within this share of the median, a value is no typing error, however closely the others agree."""
-MAX_ROWS_NAMED, MAX_VALUES_NAMED = 6, 3
+MAX_ROWS_NAMED = 6
+MAX_VALUES_NAMED = 3
 MIN_RUNS_FOR_STRAY = 3
 ALL = "all runs"
 NOT_SIMULATED = RunRecord(
@@ -82,7 +85,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     Raises:
         UserError: a column is missing, incomplete or not numeric, or rows are ambiguous.
     """
-    whole, cells = cells, without_blank_rows(without_row_numbers(cells, request))
+    whole = cells
+    cells = without_blank_rows(without_row_numbers(cells, request))
     cells = without_summaries(with_a_column_per_metric(cells, request))
     layout = layout_of(cells.names)
     if layout.refusal:
@@ -181,7 +185,8 @@ def _with_outcomes(
 
 def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
     """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn."""
-    names, shape = cells.names, Structure(cells.frame, cells.decimal)
+    names = cells.names
+    shape = Structure(cells.frame, cells.decimal)
     settings = names[names.index("label") + 1 : names.index("replicate")]
     drawn = [name for name in settings if shape.varies(name, ["label"])] or ["draw"]
     rows = cells.frame.to_dict("index")
@@ -207,7 +212,8 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
     A result that is constant at each point, such as a cost, looks like a setting too. So the first
     lines of the output name these columns with their values.
     """
-    shape, points = Structure(cells.frame, cells.decimal), roles.points
+    shape = Structure(cells.frame, cells.decimal)
+    points = roles.points
     counting = [
         reading.step,
         *reading.members,
@@ -236,7 +242,8 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
 
 def _is_copy(cells: Cells, name: str, results: Sequence[str], settings: Sequence[str]) -> bool:
     """Return whether a column repeats a result or a setting of the same name, as `seed.1` may."""
-    result, setting = name.removeprefix(NAMED_TWICE), name.removesuffix(".1")
+    result = name.removeprefix(NAMED_TWICE)
+    setting = name.removesuffix(".1")
     if result != name and result in results:
         return cells.frame[name].equals(cells.frame[result])
     if setting != name and setting in settings:
@@ -343,7 +350,8 @@ def _unused_columns(
     cells: Cells, rows: pd.DataFrame, roles: Roles, reading: Reading, request: Request
 ) -> Iterator[str]:
     """Yield warnings about columns that make the rows of a point more than plain replicates."""
-    shape, whole = Structure(rows, None), Structure(cells.frame, None)
+    shape = Structure(rows, None)
+    whole = Structure(cells.frame, None)
     mixed = [name for name in roles.settings if shape.varies(name, roles.points)]
     if reading.runs is not None:  # what changes within a run is no setting
         mixed = [name for name in mixed if not whole.varies(name, [*roles.points, *reading.runs])]

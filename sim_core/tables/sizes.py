@@ -42,7 +42,8 @@ def rows_within(rows: Iterable[AnyRow], max_rows: int | None) -> list[AnyRow]:
     Raises:
         UserError: they are too many. The rest is not read.
     """
-    found, n_filled = [], 0
+    found = []
+    n_filled = 0
     for row in rows:
         found.append(row)
         n_filled += row.count("") < len(row)
@@ -100,11 +101,16 @@ def _far_cell(sheet: bytes) -> str | None:
     >>> _far_cell(b'<c r="A1"><v>1</v></c><c s="2" r="XFD9000"><v>1</v></c><c r="A99999" s="1"/>')
     'XFD9000'
     """
-    letters, first_row, last_row, n_cells = set[bytes](), 2**30, 0, 0
+    letters = set[bytes]()
+    first_row = 2**30
+    last_row = 0
+    n_cells = 0
     for found in FILLED_CELL.finditer(sheet):
         letters.add(found[1])
         row = int(found[2])
-        first_row, last_row, n_cells = min(first_row, row), max(last_row, row), n_cells + 1
+        first_row = min(first_row, row)
+        last_row = max(last_row, row)
+        n_cells = n_cells + 1
     if not letters:
         return None
     columns = {reduce(lambda n, letter: 26 * n + letter - 64, name, 0): name for name in letters}

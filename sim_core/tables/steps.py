@@ -60,7 +60,8 @@ def reduce_rows(cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[
 def _of_several_rows(
     cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[str]
 ) -> Reduced:
-    step, keys = reading.step, [*roles.points, *(reading.runs or ())]
+    step = reading.step
+    keys = [*roles.points, *(reading.runs or ())]
     frame = (
         cells.frame
         if reading.is_averaged and not reading.members
@@ -75,13 +76,15 @@ def _of_several_rows(
     if step and not reading.is_averaged:
         _expect_one_row(frame, [*keys, step])
     last = pd.Series(at).groupby(run).idxmax().to_numpy(dtype=np.int64)
-    ends, horizon = at[last], int(at.max()) + 1
+    ends = at[last]
+    horizon = int(at.max()) + 1
     members = listed(reading.members) or "its rows"
     what = f"one run is all rows with the same {listed(keys)}" if keys else "the table is one run"
     notes = [
         f"{what}: {len(frame):,} rows are {'steps' if step else 'parts'} of {len(last):,} runs"
     ]
-    on_last_step, warnings = "", []
+    on_last_step = ""
+    warnings = []
     values: dict[str, list[float]] = {}
     courses: dict[str, list[Course | None]] = {}
     for metric in metrics:

@@ -37,7 +37,9 @@ from quorumlab.sim_core.tables.numbers import number_in
 
 Codes = NDArray[np.intp]
 MOST = 0.6
-MANY_MEMBERS, MIN_REPEATS, MAX_LEVELS = 10, 3, 8
+MANY_MEMBERS = 10
+MIN_REPEATS = 3
+MAX_LEVELS = 8
 MIN_FOR_ORDER = 8
 EVIDENT = 1e-4
 """Level of the tests that tell rows which belong together from independent ones."""
@@ -47,7 +49,8 @@ class Structure:
     """The columns of a table as groups of rows."""
 
     def __init__(self, frame: pd.DataFrame, decimal: str | None) -> None:
-        self._frame, self._decimal = frame, decimal or "."
+        self._frame = frame
+        self._decimal = decimal or "."
         self._codes: dict[tuple[str, ...], Codes] = {}
 
     def codes(self, names: Sequence[str]) -> Codes:
@@ -114,7 +117,8 @@ class Structure:
 
         They do if a few of them are often repeated: in stretches of rows, or with gaps between them.
         """
-        sizes, n_pairs = self.sizes([*points, name]), self.n_groups([*points, name])
+        sizes = self.sizes([*points, name])
+        n_pairs = self.n_groups([*points, name])
         if n_pairs < 2 * MOST * self.n_groups(points) or np.median(sizes) < MIN_REPEATS:
             return False
         levels = np.unique(self.numbers(name))
@@ -126,7 +130,8 @@ class Structure:
 
     def is_laid_out(self, name: str) -> bool:
         """Return whether a column repeats its values as a loop would: in blocks, or in turn."""
-        codes, sizes = self.codes([name]), self.sizes([name])
+        codes = self.codes([name])
+        sizes = self.sizes([name])
         if len(sizes) < 2 or sizes.min() < 2 or len(codes) < 3 * len(sizes):
             return False
         stretches = codes[np.flatnonzero(np.diff(codes, prepend=-1))]
@@ -198,7 +203,8 @@ class Structure:
         cells = table.groupby(["point", "by"])["x"]
         means = cells.agg(["mean", "size"]).reset_index()
         rest = means["mean"] - means.groupby("point")["mean"].transform("mean")
-        between, within = len(means) - means["point"].nunique(), len(table) - len(means)
+        between = len(means) - means["point"].nunique()
+        within = len(table) - len(means)
         if len(means) == means["point"].nunique() * means["by"].nunique() > means["by"].nunique():
             rest -= rest.groupby(means["by"]).transform("mean")
             between -= means["by"].nunique() - 1

@@ -33,7 +33,8 @@ REPLICATE = re.compile(
     r"(?P<kind>split|fold|seed|run|rep|replicate|trial)[ _-]?(?P<number>\d+)(?:_(?P<metric>.+))?",
     re.IGNORECASE,
 )
-VALUE, METHOD = "value", "column name"
+VALUE = "value"
+METHOD = "column name"
 MAX_RATIO = 10
 """Columns whose sizes differ more are not assumed to measure the same."""
 SURE_RATIO = 1.5
@@ -84,7 +85,8 @@ def _methods(cells: Cells, request: Request) -> list[str]:
     ):
         return []
     values = pd.DataFrame({m: numbers_of(cells.frame[m], cells.decimal) for m in methods})
-    sizes, n_values = values.abs().median(), values.nunique()
+    sizes = values.abs().median()
+    n_values = values.nunique()
     has_setting = 2 * n_values.min() <= n_values.max()
     if has_setting or sizes.max() > MAX_RATIO * sizes.min():
         return []

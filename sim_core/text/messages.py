@@ -63,7 +63,8 @@ def shown(value: object) -> str:
         return shortened(text)
     if len(text) <= MAX_SHOWN:
         return text
-    start, end = text[: MAX_SHOWN // 2], text[-SHOWN_END:]  # the end of a path matters most
+    start = text[: MAX_SHOWN // 2]
+    end = text[-SHOWN_END:]  # the end of a path matters most
     return f"{start}...{end} ({len(value)} characters)"
 
 

@@ -85,7 +85,8 @@ def _events(stream: io.StringIO) -> Iterator[Any]:
     try:
         yield from yaml.parse(stream, yaml.SafeLoader)
     except yaml.MarkedYAMLError as error:
-        last, lines = error.problem_mark.line, stream.getvalue().splitlines(keepends=True)
+        last = error.problem_mark.line
+        lines = stream.getvalue().splitlines(keepends=True)
         for number in range(min(last, len(lines) - 1), max(-1, last - 3), -1):
             for pattern, repair, advice in MISTAKES:
                 line = re.sub(pattern, repair, lines[number])

@@ -44,7 +44,8 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
     Raises:
         ConfigurationError: its requirements cannot be used, or a variable to copy is not set.
     """
-    store, frozen = VersionStore(config.workspace), {point.frozen for point in points}
+    store = VersionStore(config.workspace)
+    frozen = {point.frozen for point in points}
     start_of = cache(lambda name: store.start_of(store.version(name)))
 
     def other_inputs(settings: ExternalSettings, details: Mapping[str, Any]) -> list[str]:

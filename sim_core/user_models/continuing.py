@@ -108,7 +108,8 @@ def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[
         values = {"hydra": HydraSection().model_dump(mode="json"), **values}
         return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, *OF_THE_MACHINE)]
 
-    stored, given = [p["settings"] for p in experiment.points], [p.settings for p in points]
+    stored = [p["settings"] for p in experiment.points]
+    given = [p.settings for p in points]
     is_alike = runs_of(experiment.config) == runs_of(config.model_dump(mode="json"))
     has_points = stored == (given or [{}]) or bool(config.optimise.factors)
     return is_alike and has_points

@@ -56,7 +56,8 @@ class EditedFiles:
         Raises:
             ConfigurationError: one of them cannot be edited.
         """
-        self._version, self._store = version, store
+        self._version = version
+        self._store = store
         self.originals: dict[str, bytes] = {}
         self.editables: dict[str, Document] = {}
         self.notebook: str | None = None
@@ -103,7 +104,8 @@ class EditedFiles:
         Raises:
             ConfigurationError: a key is unknown, or a value cannot be written there.
         """
-        contents, taken = dict(self.originals), set(taken)
+        contents = dict(self.originals)
+        taken = set(taken)
         for name, file in self.editables.items():
             own_seeds = {
                 path: derived_seed(seed, name) if path in taken else seed
@@ -128,7 +130,8 @@ class EditedFiles:
     def _add_script(self, path: str, script: Values) -> None:
         if path.endswith(".ipynb"):
             name = self.notebook = self._name_of(path)
-            self.originals[name], encoding = script["source"].encode(), "utf-8"
+            self.originals[name] = script["source"].encode()
+            encoding = "utf-8"
         else:
             name = self._read(path, "--model")
             encoding, _ = tokenize.detect_encoding(io.BytesIO(self.originals[name]).readline)

@@ -74,10 +74,8 @@ def todays_version(
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
-    cache, key = (
-        current_planning_cache(),
-        source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"}),
-    )
+    cache = current_planning_cache()
+    key = source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"})
     policies = sorted(noted_locations() | locations_of([source.intervention.get(APPLY)]))
     store = VersionStore(cache.workspace or source.workspace)
     reporters = source.collect.reporters
@@ -222,7 +220,8 @@ def _of_command(command: str, start: Path) -> Mentions:
 
 def executable_of(settings: ExternalSettings) -> dict[str, str]:
     """Return the hash of the installed program that a command starts."""
-    name, folders = settings.program.split()[0], settings.hydra.job.env_set.get("PATH")
+    name = settings.program.split()[0]
+    folders = settings.hydra.job.env_set.get("PATH")
     path = None if "/" in name or name.startswith("python") else shutil.which(name, path=folders)
     return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
 
@@ -235,7 +234,8 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     """
     store = VersionStore(settings.workspace)
     version = store.version(settings.frozen)
-    root, start = store.root_of(version), store.start_of(version)
+    root = store.root_of(version)
+    start = store.start_of(version)
     names = _in_use(store, version, name_of(settings.program), outdated(version, root))
     changed = _changed_inputs(store, version, start)
     names += [name for name in changed if not _is_not_in_copy(version, name, root, start)]
@@ -299,7 +299,8 @@ def save_versions(points: Sequence[ExternalSettings]) -> None:
         if not store.folder.exists():
             _expect_no_other_inputs(store, version)
         store.save(frozen)
-        root, parameters = store.root_of(version), [point.parameters for point in points]
+        root = store.root_of(version)
+        parameters = [point.parameters for point in points]
         store.expect(frozen, named_inputs(version, parameters, store.start_of(version), root))
         printed = filter(is_redirected_output, (root / name for name in version.others))
         note_own_files(store.workspace, printed, is_growing=True)

@@ -19,7 +19,8 @@ class ExternalSeed(SingleSeed):
 
     def expect_seeds(self, settings: ExternalSettings, seeds: Sequence[int]) -> None:
         """Check that the seeds reach the model, and fit what takes them."""
-        binding, largest = binding_of(settings), max(seeds)
+        binding = binding_of(settings)
+        largest = max(seeds)
         if binding.kind == "command" and binding.seed_parameter is None:
             raise ConfigurationError(f"the command gets no seed. {seed_advice(binding)}", key=KEY)
         if settings.seed_type == "int31" and largest >= 2**31:

@@ -27,7 +27,8 @@ from quorumlab.sim_core.user_models.model_process.calling.intervention import AP
 from quorumlab.sim_core.user_models.model_process.calling.loading import parts_of
 from quorumlab.sim_core.user_models.model_process.protocol import Values
 
-SECTION, STEP = INTERVENTION, CHANGE_STEP
+SECTION = INTERVENTION
+STEP = CHANGE_STEP
 APPLY_KEY = f"{SECTION}.{APPLY}"
 WITH_FACTORS = ("design", "optimise", "uncertainty", "calibrate")
 
@@ -42,7 +43,8 @@ def checked_section(section: Values) -> Values:
         return section
     if STEP not in section:
         raise ValueError("say when the change begins: intervention.step=N")
-    step, function = section[STEP], section.get(APPLY)
+    step = section[STEP]
+    function = section.get(APPLY)
     if isinstance(step, float) and step.is_integer():
         step = int(step)
     if step is not None and (type(step) is not int or step < 0):

@@ -31,7 +31,8 @@ from collections.abc import Callable, Iterable
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.user_models.model_process.messages import Description, Request, Response
 
-STEPS, SPARE_SECONDS = 5, 3.0
+STEPS = 5
+SPARE_SECONDS = 3.0
 Ask = Callable[[Request, Callable[[], None]], Iterable[Response]]
 
 
@@ -52,7 +53,8 @@ class Forks:
 
         A trial of the model is isolated even with `isolation=none`, so that it leaves no state to the runs.
         """
-        chosen, is_trial = request["isolation"], request["task"] or request.get("is_protected")
+        chosen = request["isolation"]
+        is_trial = request["task"] or request.get("is_protected")
         if chosen is not None and not (chosen == "none" and is_trial):
             return chosen
         if model.get("obstacle_to_fork"):
@@ -65,7 +67,8 @@ class Forks:
     def begin_request(self) -> bool:
         """Forget how the last request ended. Return whether this one is the first after `give_up`."""
         is_second_try = self._is_second_try
-        self._has_crashed = self._is_second_try = False
+        self._has_crashed = False
+        self._is_second_try = False
         return is_second_try
 
     def note_crash(self, *, was_killed: bool) -> None:
@@ -85,7 +88,8 @@ class Forks:
         if not self._has_crashed:
             return False
         self._was_proved = self.is_proved
-        self.is_proved = self._has_crashed = False
+        self.is_proved = False
+        self._has_crashed = False
         self._is_second_try = True
         return True
 
@@ -110,7 +114,8 @@ def time_limit(
 def _agree(request: Request, ask: Ask, seconds: float) -> bool:
     """Return whether a short run ends in time in a fork, and as it does in a new interpreter."""
     short = request | {"task": None, "saves": False, "resume": None, "is_protected": True}
-    short["steps"], ends = min(request["steps"], STEPS), set()
+    short["steps"] = min(request["steps"], STEPS)
+    ends = set()
     for isolation in ("fork", "process"):
         try:
             *_, last = ask(

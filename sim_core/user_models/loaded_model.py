@@ -67,17 +67,17 @@ class LoadedModel:
 
     def __init__(self, settings: ExternalSettings, version: Version, store: VersionStore) -> None:
         """Make the copy. The process starts when it is first needed."""
-        self.python, self.program = settings.python, settings.program
-        self.key, self._job = key_of(settings), settings.hydra.job
+        self.python = settings.python
+        self.program = settings.program
+        self.key = key_of(settings)
+        self._job = settings.hydra.job
         self._inherited: dict[str, str] = {}
         """The environment of this process when the model's was started."""
         self._spare = spare = SPARES.pop(self.key, None)
         if spare is not None:
             spare.await_pause()
-        self.store, self.checkout = (
-            store,
-            Checkout(version, store, spare.checkout if spare else None),
-        )
+        self.store = store
+        self.checkout = Checkout(version, store, spare.checkout if spare else None)
         self.written = WrittenFiles(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
@@ -95,7 +95,8 @@ class LoadedModel:
         """See `trials/intervention.py`."""
         self.description: Description = {}
         """What the last process has said about the model."""
-        self.forks, self.last_isolation = Forks(), ""
+        self.forks = Forks()
+        self.last_isolation = ""
         self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
         """Settings of earlier releases with their bindings; see `with_binding`."""
         self._isolation = settings.isolation
@@ -129,7 +130,9 @@ class LoadedModel:
             self.checkout.reset()
             self.checkout.edit(self._for_import)
             began = time.monotonic()
-            spare, self._spare, had_libraries = self._spare, None, self.libraries
+            spare = self._spare
+            self._spare = None
+            had_libraries = self.libraries
             self._process = self._start(spare, reports_slow_import=reports_slow_import)
             self.is_clean = False
             self.description = self._process.description
@@ -152,12 +155,14 @@ class LoadedModel:
             ModelFailed: the model has failed.
         """
         self.process()
-        ask, seconds = partial(self.ask, max_mb=max_mb), self.start_seconds
+        ask = partial(self.ask, max_mb=max_mb)
+        seconds = self.start_seconds
         self.last_isolation = self.forks.isolation(request, self.description, ask, seconds)
         if self.forks.is_proved is False and self._isolation is None:
             self._isolation = "process"  # runs may need what the import holds, such as a lock
             self.end_process()
-        process, self.is_clean = self.process(), False
+        process = self.process()
+        self.is_clean = False
         self.checkout.edit(request.get("edits", {}))
         if request.get("saves") or request.get("resume"):
             self.checkout.save_stamps()
@@ -277,7 +282,8 @@ class LoadedModel:
     def close(self) -> None:
         """End the process and remove the copy."""
         self._stop()
-        self.libraries = self.library_process = None
+        self.libraries = None
+        self.library_process = None
         (self._spare or self.checkout).close()
 
     def as_spare(self) -> Spare:
@@ -300,7 +306,8 @@ class LoadedModel:
     def _forked_process(self) -> ModelProcess | None:
         """Return a process that has the model's libraries already, or None if there is none."""
         if self.is_for_workers:
-            self.is_for_workers, address = False, self.checkout.own_folder / SOCKET
+            self.is_for_workers = False
+            address = self.checkout.own_folder / SOCKET
             first = self._new_process(WORKER_ENVIRONMENT | {SHARE_AT: str(address)})
             pause = first.await_pause()
             if pause is None:
@@ -323,7 +330,8 @@ class LoadedModel:
     def _new_process(
         self, variables: dict[str, str], server: LibraryServer | None = None
     ) -> ModelProcess:
-        checkout, version = self.checkout, self.checkout.version
+        checkout = self.checkout
+        version = self.checkout.version
         root = str(checkout.project)
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
         variables = (
@@ -348,7 +356,8 @@ class LoadedModel:
         )
 
     def _start(self, spare: Spare | None, *, reports_slow_import: bool) -> ModelProcess:
-        checkout, version = self.checkout, self.checkout.version
+        checkout = self.checkout
+        version = self.checkout.version
         self._inherited = dict(os.environ)
         process = spare.resume(self._conditions()) if spare else self._forked_process()
         process = process or self._new_process({})
@@ -392,7 +401,8 @@ class LoadedModel:
         return self._job.without_secrets(text) if is_default else text
 
     def _program_in_copy(self) -> str:
-        version, parts = self.checkout.version, parts_of(self.program)
+        version = self.checkout.version
+        parts = parts_of(self.program)
         if parts is None or not parts[0].endswith(".py"):
             return self.program
         file = absolute(parts[0], version.start)

@@ -26,7 +26,8 @@ def may_be_misread(settings: ExternalSettings, details: Mapping[str, Any], folde
     """Return whether today's readers may give other values for a result with its files in `folder`."""
     if READERS in details:
         return False
-    file, tables = settings.collect.file, descriptions(details)
+    file = settings.collect.file
+    tables = descriptions(details)
     if (file and ".json" not in file) or details.get("source") == "recorder":
         return True  # totals and decimal signs; the tables of a DataRecorder
     for name, table in tables.items():

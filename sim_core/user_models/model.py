@@ -329,7 +329,8 @@ def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
     """Return whether runs of different horizons have the same key."""
     from quorumlab.sim_core.user_models.reuse import horizons_in_keys
 
-    kind, program = binding_of(settings).kind, name_of(settings.program)
+    kind = binding_of(settings).kind
+    program = name_of(settings.program)
     if kind != "steps":  # other kinds get their number of steps at the start
         return kind == "program" and bool(settings.checkpoints)
     horizons: set[int] = current_planning_cache().once(

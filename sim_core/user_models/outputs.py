@@ -84,7 +84,8 @@ class Collected:
 
         described = {}
         for name, encoded in records.items():
-            table, file = arrow.table_of(encoded["columns"], replicate), table_file(name, records)
+            table = arrow.table_of(encoded["columns"], replicate)
+            file = table_file(name, records)
             described[name] = arrow.describe(table, encoded["last_step"])._asdict()
             content = arrow.as_parquet(table)
             if len(content) <= MAX_SMALL_BYTES:
@@ -109,7 +110,9 @@ class RunFolder:
     ) -> None:
         """Look at the named inputs, before the run starts or resumes. `declared` are its `inputs`."""
         self._declared = set(map(os.path.expanduser, declared))
-        self._loaded, self._checkout, self._is_dry = loaded, loaded.checkout, is_dry
+        self._loaded = loaded
+        self._checkout = loaded.checkout
+        self._is_dry = is_dry
         self._began_ns = time.time_ns()
         self._inputs = RunInputs(loaded.checkout, parameters, loaded.expected)
         self.manifest = dict(saved.inputs)
@@ -187,7 +190,9 @@ class RunFolder:
     def after_failure(self) -> dict[str, bytes]:
         """Return the files that a failed run has written, smallest first, and the ends of further ones."""
         written = collect_outputs(self._checkout, self._checkout.changes(), Opened(), {})
-        files, too_large, room = dict[str, bytes](), dict[str, Path](), MAX_SMALL_BYTES
+        files = dict[str, bytes]()
+        too_large = dict[str, Path]()
+        room = MAX_SMALL_BYTES
         for output, path in sorted(written, key=lambda each: each[0].size):
             if (room := room - output.size) < 0:
                 too_large[output.stored_name] = path
@@ -255,7 +260,8 @@ class RunFolder:
 
     def _take_contents(self, found: Mapping[Output, Path], collected: Collected) -> None:
         """Read the small outputs. Move the others aside, so that they outlast a reset of the copy."""
-        room, aside = MAX_SMALL_BYTES, self._checkout.own_folder / "outputs"
+        room = MAX_SMALL_BYTES
+        aside = self._checkout.own_folder / "outputs"
         remove(aside)
         for output in sorted(filter(lambda each: each.has_content, found), key=lambda o: o.size):
             path = found[output]

@@ -172,7 +172,8 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
     given |= {name: settings.parameters.get(name) for name in texts}
     needed = signature.get("objects", {}).keys() & set(signature.get("needed", ()))
     given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
-    warnings, doubts = [], {}
+    warnings = []
+    doubts = {}
     for key, value, owner in _given(given, signature, "parameters."):
         name = key.rpartition(".")[2]
         default = owner.get("parameters", {}).get(name)

@@ -25,7 +25,8 @@ class PrintedOutput:
         weakref.finalize(self, file.close)
         self.descriptor = file.fileno()
         fcntl.fcntl(self.descriptor, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
-        self._n_seen, self._lock = 0, threading.Lock()
+        self._n_seen = 0
+        self._lock = threading.Lock()
 
     def size(self) -> int:
         """Return the number of bytes."""
@@ -48,7 +49,8 @@ class PrintedOutput:
     def news(self) -> NewOutput:
         """Return what has come since the last call, as far as a run keeps it."""
         with self._lock:
-            seen, self._n_seen = self._n_seen, self.size()
+            seen = self._n_seen
+            self._n_seen = self.size()
             begin = min(self._n_seen, max(seen, self._n_seen - MAX_PRINTED_BYTES))
             content = self._read(self._n_seen - begin, begin)
             if content and begin:

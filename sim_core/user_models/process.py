@@ -91,9 +91,12 @@ class ModelProcess:
         Raises:
             ModelFailed: the interpreter cannot be started, or the server has ended.
         """
-        self._first_mb = self._growth_mb = 0.0
-        self._is_answering = self._is_closed = False
-        self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
+        self._first_mb = 0.0
+        self._growth_mb = 0.0
+        self._is_answering = False
+        self._is_closed = False
+        self._output = PrintedOutput(without_secrets)
+        self._without_secrets = without_secrets
         self.description: Description = {}
         self.has_crashed = False
         """Whether a signal that we did not send has ended the process during a request."""
@@ -139,7 +142,8 @@ class ModelProcess:
 
     def _path_with(self, python: str, parent: Path, environment: dict[str, str]) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
-        folder, found = self._new_folder(parent), Path(shutil.which(python) or python).absolute()
+        folder = self._new_folder(parent)
+        found = Path(shutil.which(python) or python).absolute()
         for name in ("python", "python3"):  # a link would lose the virtual environment
             (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
             (folder / name).chmod(0o700)
@@ -203,7 +207,8 @@ class ModelProcess:
         """
         self._output.replace()
         self._step[0] = (request.get("resume") or {}).get("step", 0)
-        finished, self._is_answering = False, True
+        finished = False
+        self._is_answering = True
         try:
             if not is_sent:
                 self.send(request)
@@ -250,7 +255,9 @@ class ModelProcess:
 
     def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
         assert self._process.stdout is not None
-        pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
+        pipe = self._process.stdout.fileno()
+        parts = list[bytes]()
+        last_check = time.monotonic()
         size = 0
         while True:
             is_ready = self._answers.poll(1000 * POLL_SECONDS)

@@ -141,7 +141,8 @@ class ExternalProvenance(Provenance):
         for each in details:
             is_tried |= "own_way" in each
             has_earlier_runs |= is_of_earlier_release(each)
-        binding, found = config.get("binding") or {}, []
+        binding = config.get("binding") or {}
+        found = []
         if binding.get("if_untried") and not is_tried:
             found.append(Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],)))
         if has_earlier_runs and config.get(INTERVENTION) and config.get("checkpoints") is not False:

@@ -70,7 +70,8 @@ def seeding_of(settings: ExternalSettings) -> Seeding:
 
 def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tuple[str, int]]:
     """Return the type and value of the seed for each parameter that takes one."""
-    binding, seed = binding_of(settings), model_seed(settings, replicate)
+    binding = binding_of(settings)
+    seed = model_seed(settings, replicate)
     further = {} if settings.seeding == "shared" else binding.further_seeds
     seeds = {path: (str(kind), derived_seed(seed, f".{path}")) for path, kind in further.items()}
     if binding.seed_parameter:
@@ -99,7 +100,8 @@ def prepared_request(
     settings: ExternalSettings, replicate: Replicate, loaded: LoadedModel
 ) -> Request:
     """Return the request for a run, with the `edits` that `LoadedModel.ask` puts into the copy first."""
-    binding, seeds = binding_of(settings), seeds_of(settings, replicate)
+    binding = binding_of(settings)
+    seeds = seeds_of(settings, replicate)
     of_files = loaded.signature(settings).get("of_files", ())
     request: Request = {
         "task": None,
@@ -126,7 +128,8 @@ def prepared_request(
     }
     step = settings.intervention.get(STEP)
     if step is not None:
-        function, values = settings.intervention.get(APPLY), values_of(settings.intervention)
+        function = settings.intervention.get(APPLY)
+        values = values_of(settings.intervention)
         request["intervention"] = {"step": step, "apply": function, "values": values}
     edits = edited_files(settings, replicate, loaded)
     if edits:

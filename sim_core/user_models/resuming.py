@@ -125,7 +125,8 @@ def unpacked(saved: Saved, loaded: LoadedModel) -> Iterator[Values]:
 
 def has_same_inputs(saved: Saved, loaded: LoadedModel) -> bool:
     """Return whether a run finds the files that its steps up to a checkpoint have used."""
-    checkout, used = loaded.checkout, UsedFiles.of([vars(saved)])
+    checkout = loaded.checkout
+    used = UsedFiles.of([vars(saved)])
     if used.contradicts(usage_of(checkout).contents):
         return False
     return not used.changed_inputs(checkout.start)

@@ -121,7 +121,9 @@ class ExternalRun(SeparateProcess):
         self._loaded = loaded or loaded_model_of(settings)
         self._loaded.process()
         settings = with_binding(settings, self._loaded)
-        self._settings, self._replicate, self._options = settings, replicate, options
+        self._settings = settings
+        self._replicate = replicate
+        self._options = options
         self._binding = binding_of(settings)
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._first = self._reported = self._saved.step
@@ -129,8 +131,10 @@ class ExternalRun(SeparateProcess):
         self._warm_up = SharedWarmUp(settings, self._loaded)
         is_refused = self._saved.is_borrowed and self._warm_up.obstacle is not None
         if is_refused or not has_same_inputs(self._saved, self._loaded):
-            self._saved, self._first = Saved(), 0
-        self._step, self._results = self._saved.step, self._saved.results
+            self._saved = Saved()
+            self._first = 0
+        self._step = self._saved.step
+        self._results = self._saved.results
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
         self._call = self._loaded.call(settings)
@@ -144,7 +148,8 @@ class ExternalRun(SeparateProcess):
         self._saves = not is_dry and self._can_save()
         self._verdict = self._saved.verdict
         self._check = self._new_check()
-        self._began, self._has_asked = time.monotonic(), False
+        self._began = time.monotonic()
+        self._has_asked = False
         self._responses = self._run()
 
     def _new_check(self) -> Check | None:
@@ -165,9 +170,11 @@ class ExternalRun(SeparateProcess):
             ModelFailed: the model has failed.
         """
         del to_step
-        self._after_step, horizon = after_step, self._settings.simulation.steps
+        horizon = self._settings.simulation.steps
+        self._after_step = after_step
         tables: list[Steps] = []
-        saved, done = None, Response()
+        saved = None
+        done = Response()
         for response in self._responses:
             if self._check is not None:
                 self._check.note(response)
@@ -243,7 +250,8 @@ class ExternalRun(SeparateProcess):
 
     def _can_save(self) -> bool:
         """Return whether the run takes checkpoints. Warn if the user's interval has no effect."""
-        wanted, is_program = self._settings.checkpoints, self._binding.kind == "program"
+        wanted = self._settings.checkpoints
+        is_program = self._binding.kind == "program"
         can_save = bool(wanted) if is_program else self._binding.is_stepwise
         if not (can_save or wanted is False or self._options.times_checkpoints):
             needed = "checkpoints=true" if is_program else "a class with step()"
@@ -284,7 +292,8 @@ class ExternalRun(SeparateProcess):
                 yield from responses
                 return
         self._folder.start_over()
-        self._first = self._step = 0
+        self._first = 0
+        self._step = 0
         yield from self._ask(self._request(saves=saves))
 
     def _save(self, response: Response) -> Saved | None:

@@ -81,7 +81,8 @@ class Offer:
     def __init__(
         self, model: Hashable, server: LibraryServer, process: LibraryProcess | None
     ) -> None:
-        self._offered, self._process = {model: server}, process
+        self._offered = {model: server}
+        self._process = process
 
     def __getstate__(self) -> dict[str, object]:
         # A worker gets only the address. The process stays the driver's to end.

@@ -64,8 +64,10 @@ class SharedWarmUp:
     """The warm-up of one run."""
 
     def __init__(self, settings: ExternalSettings, loaded: LoadedModel) -> None:
-        self._loaded, self._appends = loaded, list[Doubt]()
-        step, self._function = settings.intervention.get(STEP), settings.intervention.get(APPLY)
+        self._loaded = loaded
+        self._appends = list[Doubt]()
+        step = settings.intervention.get(STEP)
+        self._function = settings.intervention.get(APPLY)
         is_reached = isinstance(step, int) and 0 < step <= settings.simulation.steps
         self.end = step if isinstance(step, int) and is_reached else None
         """The step of the run's intervention, if steps come before it."""

@@ -15,7 +15,9 @@ class Spare:
 
     def __init__(self, checkout: Checkout, process: ModelProcess, conditions: object) -> None:
         """`conditions` are all that the process was started with."""
-        self.checkout, self._process, self._conditions = checkout, process, conditions
+        self.checkout = checkout
+        self._process = process
+        self._conditions = conditions
         self.import_seconds = 0.0
         process.send({})
 

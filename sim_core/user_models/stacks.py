@@ -22,8 +22,10 @@ import psutil
 from quorumlab.sim_core.user_models.model_process.position import STACK_SIGNAL
 from quorumlab.sim_core.user_models.model_process.protocol import MAX_FRAMES
 
-MAX_PROCESSES = MAX_THREADS = 8
-ANSWER_SECONDS, PAUSE_SECONDS = 2.0, 0.03
+MAX_PROCESSES = 8
+MAX_THREADS = 8
+ANSWER_SECONDS = 2.0
+PAUSE_SECONDS = 0.03
 FRAME = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
 ESCAPE = re.compile(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U[0-9a-f]{8})")
 OWN_FOLDER = "/sim_core/user_models/model_process/"
@@ -51,10 +53,12 @@ def stack_below(pid: int, file: Path, copy: str) -> str:
 def _ask(process: psutil.Process, answers: IO[bytes]) -> str:
     answers.truncate(0)
     process.send_signal(STACK_SIGNAL)
-    size, end = 0, time.monotonic() + ANSWER_SECONDS
+    size = 0
+    end = time.monotonic() + ANSWER_SECONDS
     while time.monotonic() < end:
         time.sleep(PAUSE_SECONDS)
-        before, size = size, os.fstat(answers.fileno()).st_size
+        before = size
+        size = os.fstat(answers.fileno()).st_size
         # The answer has no end mark. It is complete when the file has stopped growing.
         if size and size == before:
             break

@@ -59,7 +59,8 @@ def by_name(tables: Sequence[Steps], first: int, last: int) -> dict[str, NDArray
         return dict(zip(map(stored_name, tables[0].names), tables[0].values.T, strict=True))
     series: dict[str, NDArray[np.float64]] = {}
     for end, names, values in tables:
-        begin, end_within = max(first, end - len(values)), min(last, end)
+        begin = max(first, end - len(values))
+        end_within = min(last, end)
         if begin >= end_within:
             continue
         rows = values[begin - (end - len(values)) :][: end_within - begin]

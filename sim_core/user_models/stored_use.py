@@ -107,10 +107,8 @@ def _at_checkpoints(ledger: Ledger, code_hash: str, program: str) -> Iterator[Re
 
 
 def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:
-    model, folder = (
-        load_model("external"),
-        CheckpointFolder(Workspace(ledger.workspace).checkpoints),
-    )
+    model = load_model("external")
+    folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
     try:
         content = verified(folder.read(place), key, model, place.name)
         return Saved.of(decode(content, key, model).state).used

@@ -33,7 +33,8 @@ class Usage:
 
     def __init__(self, checkout: Checkout) -> None:
         self.contents = Contents(checkout.version)
-        self._top, self._project = str(checkout.top), checkout.project
+        self._top = str(checkout.top)
+        self._project = checkout.project
         self._record = lru_cache(maxsize=16)(self._new_record)
 
     def record(self, events: Sequence[str] | None, read: frozenset[str], earlier: Use) -> Record:

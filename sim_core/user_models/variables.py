@@ -23,7 +23,8 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import Frozen, Texts
 from quorumlab.sim_core.text.messages import shown
 
-ENV_SET, ENV_COPY = "hydra.job.env_set", "hydra.job.env_copy"
+ENV_SET = "hydra.job.env_set"
+ENV_COPY = "hydra.job.env_copy"
 THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
 """Unless they are set, the second and third take the value of the first, as they do by hand."""
 THREADS_ON_MACOS = "VECLIB_MAXIMUM_THREADS"

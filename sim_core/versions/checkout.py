@@ -99,17 +99,22 @@ class Checkout:
             WorkspaceError: the stored version is incomplete.
             FileWriteError: the temporary folder is full.
         """
-        self.version, self._store = version, store
+        self.version = version
+        self._store = store
         self._replaced = replaced  # the folder lives as long as its first owner
         self.top: Path
         self.close: Callable[[], object]
         self.top, self.close = (replaced.top, replaced.close) if replaced else new_folder(self)
         self.own_folder = self.top / BYTECODE
         """For quorumlab's files. Like all bytecode, it is no output and stays between runs."""
-        self.project, self.start = store.root_of(version), store.start_of(version)
-        """The user's own project and working folder."""
-        self.root, self.cwd = self.mirrored(self.project), self.mirrored(self.start)
-        """The same two folders in the copy."""
+        # The user's own project and working folder.
+        self.project = store.root_of(version)
+        self.start = store.start_of(version)
+
+        # The same two folders in the copy.
+        self.root = self.mirrored(self.project)
+        self.cwd = self.mirrored(self.start)
+
         self.covered = {str(self.root / name): name for name in version.files}
         """The names of the version's files, by their paths in the copy."""
         self.has_all_copies = all(file.is_copied for file in version.files.values())
@@ -344,7 +349,8 @@ class Checkout:
         return str(self.mirrored(real)) if real.is_relative_to(self.project) else target
 
     def _place_file(self, path: Path, mode: int) -> None:
-        file, original = self._files.get(path), self.original(path)
+        file = self._files.get(path)
+        original = self.original(path)
         if path in self._from_import:
             path.write_bytes(self._from_import[path])
             modified_ns = LONG_AGO_NS
@@ -354,7 +360,8 @@ class Checkout:
             modified_ns = time.time_ns()  # newer than what a build tool has made of the original
         elif file is not None and file.is_copied:  # the stored content, whatever the project has
             size = path.write_bytes(self._store.content(file.sha256))
-            self.first[path], modified_ns = Content(size, file.sha256), file.modified_ns
+            self.first[path] = Content(size, file.sha256)
+            modified_ns = file.modified_ns
         elif os.path.isfile(original) and os.access(original, os.R_OK):
             self.sources[original] = stamp_of(original)
             with reading(original) as source, path.open("wb") as target:
@@ -400,7 +407,8 @@ class Checkout:
         is_changed = stamp_of(folder) != known[""]
         n_found = 0
         for name in {*os.listdir(folder), *known} - {BYTECODE} if is_changed else known:
-            was, path = known.get(name), f"{folder}/{name}"
+            was = known.get(name)
+            path = f"{folder}/{name}"
             if not name or (was and not is_changed and stat.S_ISLNK(was.mode)):
                 continue
             now = stamp_of(path)

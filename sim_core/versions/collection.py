@@ -35,7 +35,8 @@ def collect_outputs(
     `beginnings` has what a resumed run found in the files that it appends to.
     """
     for path in changes:
-        name, mode = os.path.relpath(path, checkout.cwd), path.lstat().st_mode
+        name = os.path.relpath(path, checkout.cwd)
+        mode = path.lstat().st_mode
         if stat.S_ISREG(mode):
             path.chmod(mode | stat.S_IRUSR)
             found = Output(name, "file", stat.S_IMODE(mode))
@@ -55,8 +56,10 @@ def _with_content(
     output: Output, path: Path, checkout: Checkout, opened: Opened, resumed: Content | None
 ) -> Output:
     """Return a file with its hash, and with what delivery must know about the run's use of it."""
-    is_unread, size = checkout.is_unread(path), path.stat().st_size
-    first, file = checkout.first.get(path), checkout.file_at(path)
+    is_unread = checkout.is_unread(path)
+    size = path.stat().st_size
+    first = checkout.first.get(path)
+    file = checkout.file_at(path)
     beginning = resumed or first or Content(0, UNCHECKED)
     keeps_beginning = size >= beginning.size and (
         beginning.sha256 in (UNCHECKED, sha256_of_part(path, 0, beginning.size))

@@ -17,7 +17,8 @@ def database_of(output: Output, outputs: Outputs, path: Path) -> Path | None:
     """Return the database to which an output belongs, if it is its journal or its index."""
     for ending in (*JOURNALS, INDEX):
         if output.has_content and output.name.endswith(ending) and path.name != ending:
-            database, name = Path(str(path).removesuffix(ending)), output.name.removesuffix(ending)
+            database = Path(str(path).removesuffix(ending))
+            name = output.name.removesuffix(ending)
             if database.is_file() or any(e.name == name and e.has_content for e in outputs.entries):
                 return database
     return None

@@ -101,13 +101,15 @@ class Delivery:
     """The deliveries of one command, and what the user must know about them."""
 
     def __init__(self, workspace: Path) -> None:
-        self._workspace, self._store = workspace, VersionStore(workspace)
+        self._workspace = workspace
+        self._store = VersionStore(workspace)
         self._version = cache(self._store.version)
         self._start = cache(lambda name: self._store.start_of(self._version(name)))
         self._root = cache(lambda name: self._store.root_of(self._version(name)))
         self._written = cache(partial(WrittenFiles, self._store.workspace))
         self.record = DeliveryRecord(workspace)
-        self._began_ns, self._room = time.time_ns(), MAX_LARGE_BYTES
+        self._began_ns = time.time_ns()
+        self._room = MAX_LARGE_BYTES
         self._placed: dict[Path, str] = {}
         self._left: dict[str, dict[str, None]] = defaultdict(dict)
         self._replaced: dict[str, None] = {}
@@ -192,8 +194,10 @@ class Delivery:
         self.record.end()
 
     def _deliver(self, run: _Run) -> None:
-        start, delivered = self._start(run.outputs.version), []
-        path, unclosed = start, unclosed_databases(run.outputs, start)
+        start = self._start(run.outputs.version)
+        delivered = []
+        path = start
+        unclosed = unclosed_databases(run.outputs, start)
         try:
             fault_point("deliver.begin")
             self.record.announce("replay" if run.only_missing else "run", run.name)
@@ -227,7 +231,8 @@ class Delivery:
         Raises:
             _Left: it has, but that could do harm.
         """
-        found, database = stamp_of(path), database_of(output, run.outputs, path)
+        found = stamp_of(path)
+        database = database_of(output, run.outputs, path)
         if output.is_unchanged or (run.only_missing and found is not None):
             return False
         if (database or path) in unclosed:
@@ -259,7 +264,8 @@ class Delivery:
         return True
 
     def _place(self, run: _Run, output: Output, path: Path) -> None:
-        found, source = stamp_of(path), run.files / output.stored_name
+        found = stamp_of(path)
+        source = run.files / output.stored_name
         path.parent.mkdir(parents=True, exist_ok=True)
         if output.kind == "folder":
             self.record.note_placed(path, FOLDER)
@@ -333,16 +339,19 @@ class Delivery:
         if output.kind != "appended":
             self._placed[path] = _content_of(output)
             self.record.note_placed(path, _content_of(output))
-        version, root = self._version(run.outputs.version), self._root(run.outputs.version)
+        version = self._version(run.outputs.version)
+        root = self._root(run.outputs.version)
         if output.hiding == "never" or not path.is_relative_to(root):
             return
-        name, content = str(path.relative_to(root)), _content_of(output)
+        name = str(path.relative_to(root))
+        content = _content_of(output)
         if output.hiding == "always":
             content = ANY_CONTENT
         elif path.suffix == ".py" and output.has_content:
             # `History` compares fingerprints, and that of a Python file is not the hash of its bytes.
             content = fingerprint(run.files / output.stored_name)
-        record, replaced = self._written(run.outputs.writer), version.meanings.get(name)
+        record = self._written(run.outputs.writer)
+        replaced = version.meanings.get(name)
         record.add_output(name, content, replaced)
         if output.kind == "appended" and output.was_looked_for:
             self._growing[path] = record, name, replaced

@@ -101,7 +101,8 @@ def freeze(
     Raises:
         ConfigurationError: a pattern of `inputs` matches nothing.
     """
-    root, ignore = project.root, GitIgnoreSpec.from_lines(project.ignore)
+    root = project.root
+    ignore = GitIgnoreSpec.from_lines(project.ignore)
     made_links = {
         root / name
         for name, known in histories.items()
@@ -110,7 +111,8 @@ def freeze(
     # Outputs do not count towards the size of the project, or a sweep could make it too large.
     unread = [name for name, known in histories.items() if not known.is_read]
     whole = _list(project, ignore, unread, made_links)
-    listing, declared = whole or _Listing(), _declared(project)
+    listing = whole or _Listing()
+    declared = _declared(project)
     sources = {path for path in mentions.sources if not _is_any_of(made_links, path, *path.parents)}
     required = {path for path in declared | sources if path.is_relative_to(root)}
     named_inside, named = _named(project, mentions, listing.files | made_links, made_links)
@@ -164,7 +166,8 @@ def _layout(
     files: Mapping[str, File],
 ) -> tuple[Entry, ...]:
     """Return what a private copy holds: the project, and the working folder if that is another."""
-    root, start = project.root, project.start
+    root = project.root
+    start = project.start
 
     def is_shared(folder: Path) -> bool:
         return ignore.match_file(f"{os.path.relpath(folder, root)}/")
@@ -197,7 +200,10 @@ def _list(
     project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str], skipped: Collection[Path]
 ) -> _Listing | None:
     """Return the files and folders of a project, or None as soon as they are too many or too large."""
-    listing, pending, n_entries, n_bytes = _Listing(), [project.root], 0, 0
+    listing = _Listing()
+    pending = [project.root]
+    n_entries = 0
+    n_bytes = 0
     uncounted = {part for name in outputs for part in (Path(name), *Path(name).parents)}
     while pending:
         folder = pending.pop()
@@ -208,7 +214,8 @@ def _list(
             if path.is_file() and not ignore.match_file(name):
                 listing.files.add(path)
                 if name not in uncounted:
-                    n_entries, n_bytes = n_entries + 1, n_bytes + path.stat().st_size
+                    n_entries = n_entries + 1
+                    n_bytes = n_bytes + path.stat().st_size
             elif path.is_dir() and not ignore.match_file(f"{name}/") and not is_foreign(path):
                 target = path.resolve()
                 # A link to a folder above itself would lead the listing in a circle.
@@ -285,9 +292,12 @@ def _read(
     public = {
         root / name for name in {*inside} - ignored_among(root, inside) if "/." not in f"/{name}"
     }
-    files, contents, n_bytes = {}, {}, 0
+    files = {}
+    contents = {}
+    n_bytes = 0
     for path in sorted(targets, key=lambda path: (path.stat().st_size, path)):
-        found, target = path.stat(), targets[path]
+        found = path.stat()
+        target = targets[path]
         is_allowed = target in public or (path in declared and target.is_relative_to(root))
         is_copied = is_allowed and found.st_size <= min(
             MAX_COPIED_BYTES, MAX_COPIED_IN_ALL - n_bytes
@@ -295,7 +305,8 @@ def _read(
         if is_copied:
             with reading(path) as file:
                 content = file.read()
-            sha256, meaning = hashlib.sha256(content).hexdigest(), meaning_of(path.name, content)
+            sha256 = hashlib.sha256(content).hexdigest()
+            meaning = meaning_of(path.name, content)
             contents[sha256] = content
             n_bytes += len(content)
         else:

@@ -47,10 +47,14 @@ class LayoutBuilder:
     ) -> None:
         """`hidden` is left out, `needed` is always copied, and `named` is copied first."""
         self.entries: dict[Path, Entry] = {}
-        self._root, self._hidden, self._is_shared = root, hidden, is_shared
+        self._root = root
+        self._hidden = hidden
+        self._is_shared = is_shared
         self._needed = {part for path in needed for part in (path, *path.parents)}
         self._named = {part for path in named for part in (path, *path.parents)}
-        self._n_entries, self._n_bytes, self._is_full = 0, 0, False
+        self._n_entries = 0
+        self._n_bytes = 0
+        self._is_full = False
         self._own_folder = private_folder().resolve()
 
     def add_folder(self, folder: Path) -> None:
@@ -71,7 +75,9 @@ class LayoutBuilder:
     def add_whole(self, top: Path) -> bool:
         """Add a path with all that is below it, if that fits. Return whether it does."""
         found: dict[Path, Entry] = {}
-        pending, n_entries, n_bytes = [top], self._n_entries, self._n_bytes
+        pending = [top]
+        n_entries = self._n_entries
+        n_bytes = self._n_bytes
         while pending:
             path = pending.pop()
             try:
@@ -89,7 +95,8 @@ class LayoutBuilder:
                 if n_entries + len(pending) > MAX_ENTRIES or n_bytes > MAX_BYTES:
                     return False
         self.entries |= found
-        self._n_entries, self._n_bytes = n_entries, n_bytes
+        self._n_entries = n_entries
+        self._n_bytes = n_bytes
         return True
 
     def _kind(self, path: Path, mode: int) -> Kind:

@@ -144,8 +144,10 @@ class RunInputs:
 
     def __init__(self, checkout: Checkout, parameters: Any, expected: dict[str, str]) -> None:
         """`expected` has the hashes that the driver and earlier runs saw. This run adds its own."""
-        self._checkout, self._expected = checkout, expected
-        self._start, self._root = checkout.start, checkout.project
+        self._checkout = checkout
+        self._expected = expected
+        self._start = checkout.start
+        self._root = checkout.project
         self._named = named_inputs(checkout.version, parameters, self._start, self._root)
 
     def is_covered(self, opened: Opened) -> bool:
@@ -177,7 +179,8 @@ class RunInputs:
         Raises:
             ModelFailed: it may have used a file of the version that has no copy, and is different now.
         """
-        checkout, version = self._checkout, self._checkout.version
+        checkout = self._checkout
+        version = self._checkout.version
         written = {*map(Path, opened.written), *changes}
         if names := list(filter(may_have_used, self._outdated(opened, written))):
             raise ModelFailed(no_copy_of(names))
@@ -243,7 +246,8 @@ class RunInputs:
 
     def record_files(self, opened: Opened, record: WrittenFiles) -> None:
         """Record what the run has read in the project, and what it has written there through a link."""
-        checkout, version = self._checkout, self._checkout.version
+        checkout = self._checkout
+        version = self._checkout.version
         self.record_covered(opened, record)
         read = {*map(Path, opened.read.keys() - checkout.covered.keys()), *opened.absent}
         shared = {path for path in map(Path, opened.written) if not checkout.is_private(path)}
@@ -278,7 +282,8 @@ class RunInputs:
 
     def _outdated(self, opened: Opened, written: set[Path]) -> list[str]:
         """Return the files that the version has only hashed, and that the run found different."""
-        checkout, skipped = self._checkout, []
+        checkout = self._checkout
+        skipped = []
         for text, name in () if checkout.has_all_copies else checkout.covered.items():
             path = Path(text)
             is_overwritten = path in written and (

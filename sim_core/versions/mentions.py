@@ -51,7 +51,8 @@ class Mentions:
 
 def find_mentions(entries: Iterable[Path], start: Path) -> Mentions:
     """Follow imports and paths from the first files of a model that runs in the folder `start`."""
-    found, pending = Mentions(), list(entries)
+    found = Mentions()
+    pending = list(entries)
     search_path = {start, start / "src", *(entry.parent for entry in pending)}
     seen: set[Path] = set()
     while pending:

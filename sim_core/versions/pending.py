@@ -79,7 +79,8 @@ class DeliveryRecord:
 
     def announced(self) -> list[list[Any]]:
         """Return the steps of a delivery that has not ended."""
-        path, steps = self._folder / "current", []
+        path = self._folder / "current"
+        steps = []
         for line in path.read_bytes().splitlines() if path.exists() else ():
             with suppress(ValueError):  # cut off by a kill, so that step was not taken
                 steps.append(json.loads(line))

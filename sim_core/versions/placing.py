@@ -97,7 +97,8 @@ def append(source: Path, begin: int, path: Path, record: DeliveryRecord) -> None
     """
     with open(os.open(path, os.O_WRONLY | os.O_APPEND | os.O_NOFOLLOW), "ab", 0) as file:
         fcntl.flock(file, fcntl.LOCK_EX)
-        size, n_added = os.fstat(file.fileno()).st_size, source.stat().st_size - begin
+        size = os.fstat(file.fileno()).st_size
+        n_added = source.stat().st_size - begin
         record.announce("append", str(path), size, begin)
         if n_added > max(MAX_WRITTEN_AT_ONCE, size / COPIED_PER_BYTE):
             with replacing(path, stamp_of(path), record) as temporary:
@@ -142,7 +143,9 @@ def repeated_header(output: Output, source: Path, path: Path) -> int:
     only if the run has asked whether the file exists.
     """
     with source.open("rb") as added, path.open("rb") as file:
-        first, second, existing = added.readline(), added.readline(), file.readline()
+        first = added.readline()
+        second = added.readline()
+        existing = file.readline()
     if not existing or output.before is not None:
         return 0
     is_names = (

@@ -11,8 +11,10 @@ from quorumlab.sim_core.versions.fingerprints import meaning_of
 from quorumlab.sim_core.versions.git import changed_since, content_at_commit, files_at_commit
 from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
-LINK, SUBMODULE, EXECUTABLE = "120000", "160000", "100755"
-"""Modes in git's trees."""
+# Modes in git's trees.
+LINK = "120000"
+SUBMODULE = "160000"
+EXECUTABLE = "100755"
 
 
 def at_commit(today: Version, commit: str) -> tuple[Version, dict[str, bytes]]:
@@ -21,9 +23,11 @@ def at_commit(today: Version, commit: str) -> tuple[Version, dict[str, bytes]]:
     Raises:
         ConfigurationError: a changed file is in a submodule, or in a folder that runs share.
     """
-    root, modes = today.root, files_at_commit(today.root, commit)
+    root = today.root
+    modes = files_at_commit(today.root, commit)
     layout = {entry.name: entry for entry in today.entries(root)}
-    files, contents = dict(today.files), dict[str, bytes]()
+    files = dict(today.files)
+    contents = dict[str, bytes]()
     for name in sorted(changed_since(root, commit) - today.outputs.keys()):
         folders = [str(folder) for folder in Path(name).parents]
         kinds = {layout[folder].kind for folder in folders if folder in layout}
@@ -39,7 +43,8 @@ def at_commit(today: Version, commit: str) -> tuple[Version, dict[str, bytes]]:
         files.pop(name, None)
         if name not in modes:
             continue
-        content, is_executable = content_at_commit(root, commit, name), modes[name] == EXECUTABLE
+        content = content_at_commit(root, commit, name)
+        is_executable = modes[name] == EXECUTABLE
         for folder in folders:
             if folder not in layout or layout[folder].kind != Kind.FOLDER:
                 layout[folder] = Entry(folder, Kind.FOLDER, 0o755)

@@ -96,7 +96,8 @@ class VersionStore:
         for frozen in set(frozen_ids):
             files = self.version(frozen).files.values()
             for name in (*(f"files/{f.sha256}" for f in files if f.is_copied), f"{frozen}.json"):
-                path, content = folder / name, self._read(name)
+                path = folder / name
+                content = self._read(name)
                 if not path.exists() or path.read_bytes() != content:
                     write_whole(path, content)
             if folder != self.folder:
@@ -167,13 +168,15 @@ def version_of(workspace: Path, config: Mapping[str, Any]) -> Version | None:
 
 def changed_files(workspace: Path, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
     """Return how the versions of two stored configurations differ, as far as that is known."""
-    before, after = version_of(workspace, old), version_of(workspace, new)
+    before = version_of(workspace, old)
+    after = version_of(workspace, new)
     return [] if before is None or after is None else differences(before, after)
 
 
 def has_only_added_files(workspace: Path, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     """Return whether the versions of two stored configurations differ in new files alone."""
-    before, after = version_of(workspace, old), version_of(workspace, new)
+    before = version_of(workspace, old)
+    after = version_of(workspace, new)
     if before is None or after is None:
         return False
     return 0 < len(after.meanings.keys() - before.meanings) == len(differences(before, after))

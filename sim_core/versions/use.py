@@ -163,7 +163,8 @@ class Use:
         paths, trees = ({n for n in names if "/" not in n} for names in (self.paths, self.trees))
         trees |= {name.partition("/")[0] for name in self.paths | self.trees if "/" in name}
         if len(paths) + len(trees) > MAX_PATHS:
-            paths, trees = set(), {"."}
+            paths = set()
+            trees = {"."}
         return Use(frozenset(paths), frozenset(trees), self.modules, self.import_folders)
 
 
@@ -210,7 +211,8 @@ class Contents:
 
     def _seen(self, use: Use) -> str:
         """Hash the libraries, the used files, which of the sought folders exist, and where links lead."""
-        meanings, asked = self.version.meanings, {*map(_folded, use.paths | use.trees)}
+        meanings = self.version.meanings
+        asked = {*map(_folded, use.paths | use.trees)}
         packages = {
             os.path.normpath(f"{folder}/{name}")
             for folder in self._import_folders(use)

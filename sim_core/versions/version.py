@@ -126,7 +126,8 @@ class Version(Frozen):
             return self.layout
         found = [Entry(name, Kind.FOLDER, 0o755) for name in (".", *self.folders)]
         for name in (*self.files, *self.others):
-            file, path = self.files.get(name), root / name
+            file = self.files.get(name)
+            path = root / name
             if file is not None and file.is_copied:
                 found.append(Entry(name, Kind.FILE, 0o755 if file.is_executable else 0o644))
             elif path.is_file() and path.stat().st_size <= MAX_COPIED_BYTES:
@@ -164,7 +165,8 @@ def differences(old: Version, new: Version) -> list[str]:
 
 def file_differences(old: Version, new: Version) -> list[str]:
     """Return the files that were added, changed or removed, whether or not a run used them."""
-    before, after = old.meanings, new.meanings
+    before = old.meanings
+    after = new.meanings
     changes = []
     for name in _differing(before, after):
         if name not in before:

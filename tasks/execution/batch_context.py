@@ -51,7 +51,8 @@ class BatchContext:
         """Why runs have failed, by run key."""
         self.deliverable: deque[tuple[str, int, int]] = deque()
         """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
-        self.workload, self.unfinished = workload or Workload(), UnfinishedRuns(session)
+        self.workload = workload or Workload()
+        self.unfinished = UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()
         """Runs that were behind a slow one, and need another batch."""
         self.warm_ups: WarmUps | None = None

@@ -53,9 +53,11 @@ class BatchSegments:
         """What has been committed of each run, by run key."""
         self.senders: dict[str, Sender] = {}
         """The runs that the present worker has got, with the claim under which each began there."""
-        self._index, self._context = batch.index, context
+        self._index = batch.index
+        self._context = context
         self._specs = {spec.run_key: spec for spec in batch.specs}
-        self._session, self._ledger = context.session, context.session.ledger
+        self._session = context.session
+        self._ledger = context.session.ledger
         self._arrivals = Arrivals(context.session.checkpoints)
         self._ends: dict[str, tuple[int, bytes]] = {}
         """Step and hash of the last segment of each run. A run that has only resumed has no hash."""
@@ -66,7 +68,9 @@ class BatchSegments:
     def begin_try(self, claims: Sequence[Claim]) -> None:
         """Take the claims for a new worker, and forget what an earlier worker was sent."""
         self.claims |= {claim.run_key: claim for claim in claims}
-        self.senders, self._ends, self._borrowed = {}, {}, {}
+        self.senders = {}
+        self._ends = {}
+        self._borrowed = {}
 
     def expect(self, run_key: str, start: int, warm_up: Segment | None) -> None:
         """Note that a run goes to the worker: after `start` steps of its own, or after a borrowed warm-up."""
@@ -93,7 +97,8 @@ class BatchSegments:
         if segment.has_files and not self._has_small_files(segment):
             keep_files(self._ledger, self.claims[key], segment, self.senders[key])
             segment = replace(segment, files={})  # or the writer would store them too
-        spec, used = self._specs[key], segment.resources
+        spec = self._specs[key]
+        used = segment.resources
         self._session.telemetry.segment(trace, segment, spec)
         self._context.isolation.add(used)
         n_steps = segment.next_step - segment.first_step
@@ -132,12 +137,14 @@ class BatchSegments:
 
     def _has_small_files(self, segment: Segment) -> bool:
         """Return whether the writer stores a segment's files, together with those of others."""
-        files, attempt = RunFiles(self._ledger.workspace), self.claims[segment.run_key].attempt
+        files = RunFiles(self._ledger.workspace)
+        attempt = self.claims[segment.run_key].attempt
         return segment.run_key not in self._arrivals.begun and files.are_small(segment, attempt)
 
     def _commit(self, segment: Segment, spec: RunSpec) -> None:
         """Hand a segment to the writer. One with a large checkpoint has its own transaction."""
-        claim, begun = self.claims[spec.run_key], self._arrivals.begun.get(spec.run_key)
+        claim = self.claims[spec.run_key]
+        begun = self._arrivals.begun.get(spec.run_key)
         segment = signed(segment, spec.model, begun)
         # The writer puts all its checkpoints into one new file, but a large one has begun its own.
         if begun is None:
@@ -160,7 +167,8 @@ class BatchSegments:
 
     def _branch_if_started_over(self, segment: Segment) -> None:
         """Give a run a new attempt if its worker has started it over."""
-        key, end = segment.run_key, (segment.next_step, segment.head)
+        key = segment.run_key
+        end = (segment.next_step, segment.head)
         if segment.first_step == 0 and self._ends.get(key, end) != end:
             self.await_written()
             self.claims[key] = self._ledger.branch(self.claims[key], self._specs[key])
@@ -176,7 +184,8 @@ class BatchSegments:
 
     def _count(self, written: Future[None], segment: Segment) -> None:
         written.result()
-        key, n_steps = segment.run_key, segment.next_step - segment.first_step
+        key = segment.run_key
+        n_steps = segment.next_step - segment.first_step
         is_over = segment.is_last
         self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
         self._context.steps += n_steps

@@ -50,8 +50,10 @@ class Adaptation:
     ) -> None:
         """Start at both maximums; `usage` returns samples as `ResourceUsage.read` does."""
         self._is_enabled = config.enabled
-        self._max_in_flight, self._max_runs = in_flight, batch_runs
-        self.in_flight, self.batch_runs = in_flight, batch_runs
+        self._max_in_flight = in_flight
+        self._max_runs = batch_runs
+        self.in_flight = in_flight
+        self.batch_runs = batch_runs
         self._usage = usage or (ResourceUsage().read if config.enabled else dict)
         self._clock = clock
         self._began = self._checked = clock()

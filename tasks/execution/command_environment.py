@@ -23,7 +23,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-SOCKET, MACHINE = "QUORUMLAB_COMMAND_SOCKET", "QUORUMLAB_COMMAND_MACHINE"
+SOCKET = "QUORUMLAB_COMMAND_SOCKET"
+MACHINE = "QUORUMLAB_COMMAND_MACHINE"
 RAYS_OWN = ("RAY_", "__RAY_", "SPT_NOENV")
 """Starts of the names of variables that a worker keeps, unless the command has them too."""
 CONNECTION = ("RAY_AUTH_", "RAY_ADDRESS", "RAY_JOB_", "RAY_NODE_", "RAY_RAYLET_", "__RAY_")

@@ -21,7 +21,8 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
     Raises:
         FileWriteError: the workspace cannot be written.
     """
-    files, record = RunFiles(ledger.workspace), DeliveryRecord(ledger.workspace)
+    files = RunFiles(ledger.workspace)
+    record = DeliveryRecord(ledger.workspace)
     if segment.outputs is None:
         is_new = not files.has(files.of(claim.run_key, segment.next_step, claim.attempt))
         if is_new or ledger.is_running(claim):  # or they are the files of another command's result

@@ -30,10 +30,8 @@ class EarlyFailure:
 
     def __init__(self, points: Sequence[Sequence[RunSpec]]) -> None:
         """`points` has the runs of each point."""
-        self._first_point, self._n_of_others = (
-            points[0][0].point,
-            math.ceil(FIRST_RUNS / len(points)),
-        )
+        self._first_point = points[0][0].point
+        self._n_of_others = math.ceil(FIRST_RUNS / len(points))
         self._outcomes: set[str | None] = set()
         self._held: list[RunSpec] = []
 

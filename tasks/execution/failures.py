@@ -31,11 +31,14 @@ class Failures:
     """Tells each of the first different errors once."""
 
     def __init__(self, session: Session) -> None:
-        self._session, self._told, self._lock = session, set[str](), threading.Lock()
+        self._session = session
+        self._told = set[str]()
+        self._lock = threading.Lock()
 
     def tell(self, spec: RunSpec, error: str, log: Log) -> None:
         """Send an error to a log and to the listener, if it is a new one."""
-        session, first_line = self._session, error.partition("\n")[0]
+        session = self._session
+        first_line = error.partition("\n")[0]
         with self._lock:
             if first_line in self._told or len(self._told) >= MAX_TOLD:
                 return

@@ -49,7 +49,8 @@ class WarmUps:
 
     def __init__(self, session: Session, model: Model) -> None:
         """Read the attempts of a model that have a checkpoint."""
-        self._session, self._model = session, StoredWarmUps.of(model)
+        self._session = session
+        self._model = StoredWarmUps.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
         """By the hash of the warm-up's settings, seed and replicate."""
         self.resumable: set[str] = set()

@@ -64,7 +64,8 @@ def simulate_with_heartbeats(
         return clock()
 
     items = simulate_with_profilers(jobs, open_remote, stopping_clock, watch)
-    context, due = contextvars.copy_context(), time.monotonic() + HEARTBEAT_SECONDS
+    context = contextvars.copy_context()
+    due = time.monotonic() + HEARTBEAT_SECONDS
     with ThreadPoolExecutor(1, thread_name_prefix="simulation") as thread:
         try:
             while True:

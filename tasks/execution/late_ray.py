@@ -41,10 +41,12 @@ class LateRay(WatchedExecutor):
         """`join` returns the executor on Ray, or None if Ray cannot be used. It is called at most once."""
         self._processes = self._current = processes
         self._join: Callable[[], Executor | None] | None = join
-        self._is_alone, self._clock = is_alone, clock
+        self._is_alone = is_alone
+        self._clock = clock
         self._began = self._looked = clock()
         self.max_in_flight = processes.max_in_flight
-        self._lock, self._n_in_processes = threading.Lock(), 0
+        self._lock = threading.Lock()
+        self._n_in_processes = 0
 
     def _workers(self) -> str:
         return self._current.describe()
@@ -60,10 +62,12 @@ class LateRay(WatchedExecutor):
             return
         self._looked = now
         if not self._is_alone() or (now >= self._began + ALONE_SECONDS and count()):
-            join, self._join = self._join, None
+            join = self._join
+            self._join = None
             if (on_ray := join()) is not None:
                 with self._lock:
-                    self._current, self.max_in_flight = on_ray, on_ray.max_in_flight
+                    self._current = on_ray
+                    self.max_in_flight = on_ray.max_in_flight
                     self._end_idle_processes()
 
     def follow(

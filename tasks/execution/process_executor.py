@@ -79,7 +79,8 @@ class _Spares:
 
     def __init__(self) -> None:
         self.ready: list[Worker] = []
-        self.n_wanted = self.nice = 0
+        self.n_wanted = 0
+        self.nice = 0
 
     def start(self, preparations: Sequence[Preparation]) -> None:
         while len(self.ready) < self.n_wanted:
@@ -127,9 +128,11 @@ class ProcessExecutor(WatchedExecutor):
         Raises:
             ServiceUnavailable: the system starts no process.
         """
-        self.max_in_flight, self._n_workers = max_in_flight, n_workers
+        self.max_in_flight = max_in_flight
+        self._n_workers = n_workers
         spares = _spares.get(_Spares())
-        spares.n_wanted, spares.nice = n_workers, nice
+        spares.n_wanted = n_workers
+        spares.nice = nice
         self._start = partial(spares.take, log, preparations)
         self._is_closed = False
         self._lock = threading.Lock()

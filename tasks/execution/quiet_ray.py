@@ -75,7 +75,8 @@ def quiet_ray() -> Iterator[None]:
     import ray._private.services
 
     services: Any = ray._private.services  # noqa: SLF001
-    start, quiet = services.start_ray_process, _api_server_environment()
+    start = services.start_ray_process
+    quiet = _api_server_environment()
 
     def start_quietly(command: list[str], process_type: str, *more: Any, **options: Any) -> Any:
         if process_type == API_SERVER:

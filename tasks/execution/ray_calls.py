@@ -46,7 +46,8 @@ class RayCalls:
         )(simulate_runs)
         self._placeholder = self._ray.remote(max_retries=0)(wait_for_a_node)
         self._placeholders: list[Any] = []
-        self._streams, self._is_closed = set[Any](), False
+        self._streams = set[Any]()
+        self._is_closed = False
 
     def nodes(self) -> list[dict[str, Any]]:
         """Return the nodes, dead ones included."""
@@ -56,7 +57,8 @@ class RayCalls:
     def figures(self) -> dict[str, float]:
         """Return the resources in use."""
         with self._translating():
-            total, free = self._ray.cluster_resources(), self._ray.available_resources()
+            total = self._ray.cluster_resources()
+            free = self._ray.available_resources()
         used = {name: total[name] - free.get(name, 0.0) for name in total}
         n_nodes = sum(name.startswith("node:") and not name.endswith("__") for name in total)
         return {
@@ -134,7 +136,8 @@ class RayCalls:
 
     def _translated(self, error: Exception) -> Exception:
         """Return the quorumlab error for a Ray error."""
-        errors, reason = self._ray.exceptions, first_line(error)
+        errors = self._ray.exceptions
+        reason = first_line(error)
         dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
         if isinstance(error, errors.TaskCancelledError):
             return Interrupted("the task was cancelled in Ray")

@@ -29,7 +29,10 @@ class Capacity:
         warn: Callable[[str], None],
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._needs, self._wait_seconds, self._warn, self._clock = needs, wait_seconds, warn, clock
+        self._needs = needs
+        self._wait_seconds = wait_seconds
+        self._warn = warn
+        self._clock = clock
         self._lock = threading.Lock()
         self._waiting_since: float | None = None
         self._had_room = False
@@ -44,7 +47,8 @@ class Capacity:
     def note_room(self) -> None:
         """Remember that a node is large enough. If it is lost, another is waited for."""
         with self._lock:
-            self._had_room, self._waiting_since = True, None
+            self._had_room = True
+            self._waiting_since = None
 
     def check(self, nodes: Nodes) -> None:
         """Warn once if no node is large enough, busy or not.
@@ -54,7 +58,8 @@ class Capacity:
         """
         if self.runs_at_once(nodes):
             return
-        patience, problem = self._patience(nodes), self._describe(nodes)
+        patience = self._patience(nodes)
+        problem = self._describe(nodes)
         with self._lock:
             if self._waiting_since is None:
                 self._waiting_since = self._clock()

@@ -124,8 +124,10 @@ class RayExecutor(WatchedExecutor):
         """Without `is_local`, workers check that they would simulate what was planned."""
         self._ray = link or RayCalls()
         self._nodes = UsableNodes(self._ray.nodes, config.address, LOG.info if is_local else warn)
-        self._config, self._log = config, log
-        self._is_local, self._is_closed = is_local, False
+        self._config = config
+        self._log = log
+        self._is_local = is_local
+        self._is_closed = False
         needs = needs or Needs()
         self._needs = replace(needs, cpus=needs.cpus * config.partitions)
         self._capacities: dict[tuple[int, int | None], Capacity] = {}
@@ -152,7 +154,8 @@ class RayExecutor(WatchedExecutor):
             return
         if time.monotonic() < self._next_demand:
             return
-        n_batches, self._next_demand = count(), time.monotonic() + DEMAND_SECONDS
+        n_batches = count()
+        self._next_demand = time.monotonic() + DEMAND_SECONDS
         if self._config.num_cpus:
             allowed = self._config.num_cpus // self._last_resources["num_cpus"]
             n_batches = min(n_batches, max(0, allowed - self.max_in_flight))

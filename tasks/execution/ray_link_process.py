@@ -25,7 +25,8 @@ from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.command_environment import offer
 from quorumlab.tasks.execution.ray_calls import RayCalls, job_named
 
-CALLS, OFFER = "calls", "environment"
+CALLS = "calls"
+OFFER = "environment"
 LEAVE_SECONDS = 1.0
 
 

@@ -20,9 +20,11 @@ class UsableNodes:
     def __init__(
         self, every: Callable[[], Nodes], address: str, warn: Callable[[str], None]
     ) -> None:
-        self._every, self._warn = every, warn
+        self._every = every
+        self._warn = warn
         self._address = os.environ.get("RAY_ADDRESS", "HEAD:PORT") if address == "auto" else address
-        self._refused, self._living = set[str](), set[str]()
+        self._refused = set[str]()
+        self._living = set[str]()
         self._lock = threading.RLock()
 
     def __call__(self) -> Nodes:
@@ -43,7 +45,8 @@ class UsableNodes:
         Raises:
             RayNodeDiffers: no other node has CPUs.
         """
-        error, start = RayNodeDiffers(node=name, reason=reason), name.rpartition("/")[2]
+        error = RayNodeDiffers(node=name, reason=reason)
+        start = name.rpartition("/")[2]
         with self._lock:
             new = {node["NodeID"] for node in self() if node["NodeID"].startswith(start)}
             self._refused |= new

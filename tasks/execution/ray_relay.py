@@ -36,10 +36,8 @@ Message = tuple[str, bytes | None]
 @contextmanager
 def relayed(large: Mapping[str, Parts]) -> Iterator[dict[str, Parts]]:
     """Yield the parts of each run's checkpoint in a form that any node can read while the block lasts."""
-    receiver, ended = (
-        _Receiver(f"checkpoints-{secrets.token_hex(8)}", set(large)),
-        threading.Event(),
-    )
+    receiver = _Receiver(f"checkpoints-{secrets.token_hex(8)}", set(large))
+    ended = threading.Event()
     sender = threading.Thread(target=_send, args=(receiver.name, large, ended), daemon=True)
     sender.start()
     try:

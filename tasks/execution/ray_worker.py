@@ -165,7 +165,8 @@ def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])
     """
     some: list[Item] = []
-    until, n_bytes = time.monotonic() + seconds, 0
+    until = time.monotonic() + seconds
+    n_bytes = 0
     for item in items:
         some.append(item)
         if isinstance(item, FilePart):
@@ -176,6 +177,8 @@ def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
             n_bytes += sum(map(len, item.evidence.files.values()))
         if n_bytes >= PART_BYTES or isinstance(item, Heartbeat) or time.monotonic() >= until:
             yield some
-            some, until, n_bytes = [], time.monotonic() + seconds, 0
+            some = []
+            until = time.monotonic() + seconds
+            n_bytes = 0
     if some:
         yield some

@@ -45,7 +45,8 @@ class Room:
             if not all(_fits(kind, nodes) for kind in running):
                 return None
         placed = [kind for kind in running if _fits(kind, nodes)]
-        free, cpus_left = _left(nodes, placed), self._max_cpus - sum(kind.cpus for kind in placed)
+        free = _left(nodes, placed)
+        cpus_left = self._max_cpus - sum(kind.cpus for kind in placed)
         fitting = [kind for kind in waiting if kind.cpus <= cpus_left and _fits(kind, free)]
         return max(fitting if running else waiting, key=lambda k: _share(k, nodes), default=None)
 

@@ -44,7 +44,8 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
     Raises:
         ConfigurationError: one is an expression over no series, or nearly the name of a metric.
     """
-    ledger, points = session.ledger, session.experiment().points
+    ledger = session.ledger
+    points = session.experiment().points
     records = run_records(
         ledger,
         session.name,
@@ -84,11 +85,13 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         OwnershipLost: the experiment was deleted meanwhile.
         QuorumlabError: the method cannot go on.
     """
-    config, method = session.config, method_of(session.config)
+    config = session.config
+    method = method_of(session.config)
     narrator = narrator_of(config)
     for note in filter(None, [*config.readings, narrator.opening_note()]):
         session.listener.note(note)
-    steering, asked_before = Steering(session.ledger, config), plan.asked_before
+    steering = Steering(session.ledger, config)
+    asked_before = plan.asked_before
     for number in count(1):
         yield plan
         if method.traits.is_adaptive and (number == 1 or steering_checks(config)):
@@ -107,7 +110,8 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
 
 def next_round(session: Session, method: Method, so_far: History) -> Plan | None:
     """Register the runs that the method asks for, and return their plan; None if there are none."""
-    ledger, name = session.ledger, session.name
+    ledger = session.ledger
+    name = session.name
     try:
         asked = method.next_round(so_far)
     except (ConfigurationError, RunFailed):  # resuming would only meet the same error

@@ -47,7 +47,8 @@ from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.followers import Followers
 
-MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
+MIN_SECONDS = 0.25
+MAX_SECONDS = 60.0
 """Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
 MAX_RUNS = 1_000
 MAX_FOLLOWERS = 50
@@ -56,7 +57,8 @@ LONG_SECONDS = 1.0
 """Runs that are shorter than this are not sorted by their length."""
 BATCHES_PER_WORKER = 8
 """If replicates advance together, their units are kept small enough for about so many batches."""
-GOOD_TOGETHER, MAX_TOGETHER = 25, 100
+GOOD_TOGETHER = 25
+MAX_TOGETHER = 100
 """Advancing replicates together saves much time up to the first size, and none beyond the second."""
 
 Unit = list[RunSpec]
@@ -68,7 +70,8 @@ class Pace:
 
     def __init__(self) -> None:
         self._seconds = defaultdict[str, float](float)
-        self._steps, self._changed = Counter[str](), set[str]()
+        self._steps = Counter[str]()
+        self._changed = set[str]()
         self._lock = threading.Lock()
 
     def add(self, point: str, seconds: float, steps: int) -> None:
@@ -81,7 +84,8 @@ class Pace:
     def news(self) -> dict[str, float]:
         """Return the seconds per step of the points with more steps since the last call."""
         with self._lock:
-            changed, self._changed = sorted(self._changed), set()
+            changed = sorted(self._changed)
+            self._changed = set()
             return {point: self._seconds[point] / self._steps[point] for point in changed}
 
 
@@ -134,12 +138,14 @@ class Schedule:
         `followers` is needed if the points have stored warm-ups (`has_warm_ups`).
         """
         self._followers = followers
-        self.pace, self._needs = Pace(), needs or Needs()
+        self.pace = Pace()
+        self._needs = needs or Needs()
         self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
         self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
         """A heap of points for each kind of run. Outdated ranks stay in it until `_first` meets them."""
-        self._n_runs = self._n_batches = 0
+        self._n_runs = 0
+        self._n_batches = 0
         self._seconds = 0.0
         """What the waiting runs of measured points will take."""
         self._least_seconds = MIN_SECONDS
@@ -172,7 +178,8 @@ class Schedule:
         """Let runs wait. Those with common steps before an intervention stay together."""
         admitted = self._followers.admit(specs) if self._followers else list(specs)
         for group in prefix_batches(admitted):
-            label, point = group[0].point, self._point_of(group[0])
+            label = group[0].point
+            point = self._point_of(group[0])
             is_new = not point.units
             if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
                 point.units.append([])
@@ -219,7 +226,9 @@ class Schedule:
         """Let all runs of a new point wait."""
         first = runs[0]
         point = self._point_of(first)
-        point.runs, point.later, point.n_steps = runs, range(len(runs)), len(runs) * first.steps
+        point.runs = runs
+        point.later = range(len(runs))
+        point.n_steps = len(runs) * first.steps
         self._n_runs += len(runs)
         self._line_up(point)
         heapq.heappush(self._ranks[point.kind], (point.rank, first.point))
@@ -243,8 +252,11 @@ class Schedule:
         specs: list[RunSpec] = []
         for point in self._points.values():
             specs += chain(*point.units, point.unit_of(point.later))
-            point.units, point.later, point.n_steps = deque(), range(0), 0
-        self._n_runs, self._seconds = 0, 0.0
+            point.units = deque()
+            point.later = range(0)
+            point.n_steps = 0
+        self._n_runs = 0
+        self._seconds = 0.0
         self.add(spec for spec in specs if not is_removed(spec))
         removed = list(filter(is_removed, specs))
         for key, later in self._held.items():
@@ -289,7 +301,8 @@ class Schedule:
         # Untried points have no time yet. They are spread over about four batches for each worker.
         untried = math.ceil(min(len(self._points), self._n_runs) / (4 * n_workers))
         # `share` is how full the batch is: 1 means full.
-        specs, share = self._with_check(kind), 0.0
+        specs = self._with_check(kind)
+        share = 0.0
         while len(specs) < max_runs and (first := self._first(kind)):
             label, point = first
             n_runs = len(point.units[0])
@@ -306,7 +319,8 @@ class Schedule:
             if is_slow:  # its worker would return the runs behind it
                 break
         if self._unchecked is not None and not self._n_runs and not self._held:
-            specs[-1], self._unchecked = replace(specs[-1], is_checked=True), None
+            specs[-1] = replace(specs[-1], is_checked=True)
+            self._unchecked = None
         if self._checks_next_batch:  # it begins with a run from step 0, unlike the last batch
             specs[0] = replace(specs[0], is_checked=True)
             self._checks_next_batch = False
@@ -335,7 +349,8 @@ class Schedule:
         self._unchecked = None
         if point.later:
             start = (len(point.later) - 1) // self._unit_runs * self._unit_runs
-            unit, point.later = point.unit_of(point.later[start:]), point.later[:start]
+            unit = point.unit_of(point.later[start:])
+            point.later = point.later[:start]
         else:
             unit = point.units.pop()
         self._count(point, unit, -1)

@@ -55,7 +55,8 @@ class SharedExecutor(RayExecutor):
         self._free_cpus = min(n_cpus(config), int(size["CPU"]))
         """How many of `executor.num_cpus` no task of this command has asked for."""
         self._most = {"num_cpus": self._free_cpus, "memory": int(size["memory"])}
-        self._turns, self._processes = threading.Condition(), set[psutil.Process]()
+        self._turns = threading.Condition()
+        self._processes = set[psutil.Process]()
         config = config.model_copy(update={"num_cpus": self._free_cpus})
         super().__init__(config, log, needs=replace(needs, other_inputs=None), link=link)
 

@@ -13,7 +13,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.system.folders.workspace import write_whole
 from quorumlab.sim_core.system.machine.operating_system import boot_id
 
-RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
+RAY_RECORD = "ray.json"
+RAY_LOGIN_FILE = "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
 """Keeps Ray from killing a worker's children. One is the watcher, which must end the model's processes."""
 ON_LOOPBACK = SPARE_WATCHER | {

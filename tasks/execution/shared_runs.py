@@ -22,7 +22,8 @@ class SharedRuns:
     """The runs that this command has left to other commands. Batches may add to them from their threads."""
 
     def __init__(self, session: Session, ended: Callable[[RunSpec], None] = lambda _: None) -> None:
-        self._session, self._ended = session, ended
+        self._session = session
+        self._ended = ended
         self._awaited: deque[RunSpec] = deque()
         self._announced: set[str] = set()
         self._counting = threading.Lock()

@@ -63,7 +63,8 @@ from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 LOG = logging.getLogger("quorumlab.runs")
-FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
+FIRST_BACKOFF_SECONDS = 0.1
+MAX_BACKOFF_SECONDS = 10.0
 COMPILING = (
     "Numba is compiling the model, which can take a minute or two. "
     "The built-in model needs this only when you first use a part of it."
@@ -91,7 +92,8 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
         try:
             work.attempt([waiting[0]] if work.one_by_one else waiting)
         except WorkerDied as error:
-            work.one_by_one, n_deaths = True, n_deaths + 1
+            work.one_by_one = True
+            n_deaths = n_deaths + 1
             text = f"{error}; its runs resume from their checkpoints, if they have any"
             log.warning("batch %d: %s", batch.index, text)
             context.session.listener.warn(text)
@@ -106,16 +108,20 @@ class _Work:
 
     def __init__(self, batch: Batch, context: BatchContext, log: Log) -> None:
         self._segments = BatchSegments(batch, context)
-        self._claims, self.done = self._segments.claims, self._segments.done
+        self._claims = self._segments.claims
+        self.done = self._segments.done
         self.one_by_one = False
         """Whether each run is executed alone, to find the one that kills its process."""
         self._death: str | None = None
         """Why the last worker died."""
-        self._index, self._context, self._log = batch.index, context, log
+        self._index = batch.index
+        self._context = context
+        self._log = log
         self._specs = {spec.run_key: spec for spec in batch.specs}
         self._place = ""
         self._heartbeat: Heartbeat | None = None
-        self._session, self._ledger = context.session, context.session.ledger
+        self._session = context.session
+        self._ledger = context.session.ledger
         self._left: set[str] = set()
         """The runs that other commands or batches take care of."""
 
@@ -173,7 +179,9 @@ class _Work:
 
     def _hear(self, heartbeat: Heartbeat) -> bool:
         """Take a worker's report, and return whether the worker may go on."""
-        context, key, self._heartbeat = self._context, heartbeat.run_key, heartbeat
+        context = self._context
+        key = heartbeat.run_key
+        self._heartbeat = heartbeat
         context.workload.hear(self._index, heartbeat)
         if heartbeat.is_compiling and self._session.telemetry.compiling():
             self._session.note(COMPILING)
@@ -187,7 +195,8 @@ class _Work:
         context.unfinished.hear(heartbeat)
         if not heartbeat.is_overdue or context.executor.dies_with_driver:
             return True
-        spec, step = self._specs[key], heartbeat.look.step
+        spec = self._specs[key]
+        step = heartbeat.look.step
         error = RunTimeout(run=key[:12], limit=f"{spec.max_seconds:g}", step=step, steps=spec.steps)
         self._fail(run_error(key, error, Evidence(step, heartbeat.look.stack()), heartbeat.seconds))
         self._return(list(self._specs))
@@ -218,22 +227,29 @@ class _Work:
         If only the ledger tells of the deaths, whole commands have died, perhaps for another reason.
         The run then gets twice as many tries, unless it is simulated in the driver itself.
         """
-        claim, attempts = self._claims[spec.run_key], self._session.config.limits.attempts
+        claim = self._claims[spec.run_key]
+        attempts = self._session.config.limits.attempts
         was_seen = self._death is not None or self._context.executor.dies_with_driver
         if claim.tries <= (attempts if was_seen else 2 * attempts):
             return False
         why = self._death or "the process that executed it died"
         why += f" ({claim.tries - 1} times at step {claim.steps})"
-        last, step, seconds = self._heartbeat, claim.steps, 0.0
+        last = self._heartbeat
+        step = claim.steps
+        seconds = 0.0
         if last is not None and last.run_key == spec.run_key:
-            step, seconds = last.look.step, last.seconds
+            step = last.look.step
+            seconds = last.seconds
         self._fail(RunError(spec.run_key, why, "", Evidence(step), seconds))
         return True
 
     def _job(self, spec: RunSpec) -> Job:
         """Return a run with the checkpoint from which it starts, if there is one."""
         claim = self._claims[spec.run_key]
-        start, head, checkpoint, session = 0, None, None, self._session
+        start = 0
+        head = None
+        checkpoint = None
+        session = self._session
         followers = self._context.followers
         refusal = followers.refusal(spec) if followers else None
         if refusal is not None and refusal.finding is Finding.DIFFERS:
@@ -276,7 +292,8 @@ class _Work:
 
     def _fail(self, error: RunError) -> None:
         self._segments.await_written()
-        claim, spec = self._claims[error.run_key], self._specs[error.run_key]
+        claim = self._claims[error.run_key]
+        spec = self._specs[error.run_key]
         message = error.message
         self._context.unfinished.keep_failure(claim, error, self._place)
         self._context.workload.end(spec, self._index)

@@ -30,7 +30,8 @@ class StoredProgress:
 
 def announce_round(session: Session, plan: Plan) -> StoredProgress:
     """Read how far a round has come, and tell the session's listener and telemetry."""
-    ledger, found = session.ledger, StoredProgress(plan.runs)
+    ledger = session.ledger
+    found = StoredProgress(plan.runs)
     may_resume = getattr(session.config, "checkpoints", None) is not False
     conditions: list[ColumnElement[bool]] = [HAS_BEGUN]
     if (replicates := plan.replicates) is not None:

@@ -19,7 +19,8 @@ class UnfinishedRuns:
     """Writes what `status` and `logs` read. Batches use it from their threads."""
 
     def __init__(self, session: Session) -> None:
-        self._session, self._files = session, ActivityFiles(session.workspace.folder)
+        self._session = session
+        self._files = ActivityFiles(session.workspace.folder)
         self._with_output = self._files.runs_with_output()
         self._has_warned = False
 
@@ -30,7 +31,8 @@ class UnfinishedRuns:
 
     def hear(self, heartbeat: Heartbeat) -> None:
         """Keep a run's new output, and pass on its stack if `logs` asks for it."""
-        printed, key = heartbeat.look.printed, heartbeat.run_key
+        printed = heartbeat.look.printed
+        key = heartbeat.run_key
         with self._writing():
             if printed.content:
                 self._with_output.add(key)

@@ -48,12 +48,11 @@ class Workload:
         self, points: Sequence[Sequence[RunSpec]] = (), clock: Callable[[], float] = time.monotonic
     ) -> None:
         """`points` has the runs of each point."""
-        self._clock, self._lock = clock, threading.Lock()
+        self._clock = clock
+        self._lock = threading.Lock()
         self._n_left = Counter({runs[0].point: len(runs) for runs in points})
-        self._seconds, self._n_timed = (
-            defaultdict[str, float](float),
-            defaultdict[str, float](float),
-        )
+        self._seconds = defaultdict[str, float](float)
+        self._n_timed = defaultdict[str, float](float)
         self._workers: dict[int, _Worker] = {}
         """By the index of the batch."""
 
@@ -85,7 +84,8 @@ class Workload:
             self._n_left[spec.point] -= 1
             worker = self._workers.get(batch)
             if worker and spec.run_key in worker.runs:
-                (_, first), now = worker.runs.pop(spec.run_key), self._clock()
+                (_, first) = worker.runs.pop(spec.run_key)
+                now = self._clock()
                 if is_finished and first < spec.steps:
                     self._seconds[spec.point] += now - worker.since
                     self._n_timed[spec.point] += (spec.steps - first) / spec.steps
@@ -100,10 +100,12 @@ class Workload:
         """Return what is going on now. A point without a finished run counts as an average one."""
         with self._lock:
             usual = {point: self._seconds[point] / n for point, n in self._n_timed.items()}
-            waiting, found = self._n_left.copy(), []
+            waiting = self._n_left.copy()
+            found = []
             for worker in filter(lambda each: each.runs, self._workers.values()):
                 keys, step = worker.current()
-                (spec, first), seconds = worker.runs[keys[0]], self._clock() - worker.since
+                (spec, first) = worker.runs[keys[0]]
+                seconds = self._clock() - worker.since
                 of_all = usual[spec.point] * len(keys) if spec.point in usual else None
                 run = Executing(
                     keys,
@@ -134,7 +136,8 @@ def _seconds_left(
     known = by_steps | usual
     if not executing or not known:
         return None
-    average, remaining = fmean(known.values()), []
+    average = fmean(known.values())
+    remaining = []
     for point, first, each in executing:
         whole = known.get(point, average) * len(each.run_keys) * (each.steps - first) / each.steps
         if each.seconds > whole and point not in known:  # it is no average point

@@ -23,7 +23,8 @@ def asked_before(ledger: Ledger, config: ExperimentConfig, plan: Plan) -> frozen
     Ask before the experiment is written to the ledger. Names cannot tell what it continues, because an
     extension of an unnamed experiment gets a new one.
     """
-    wanted, found = _extremes(config.model_dump(mode="json")), set[str]()
+    wanted = _extremes(config.model_dump(mode="json"))
+    found = set[str]()
     if not wanted:
         return frozenset()
     for stored in ledger.experiments():

@@ -61,7 +61,8 @@ def changes_since(
     outcomes are compared whichever others are chosen. `where` is the slice that `after` is of.
     """
     names = list(dict.fromkeys([old, *(each.night for each in held)]))
-    units, meanings = shared_units(ledger, [new, *names]), meanings_of(after)
+    units = shared_units(ledger, [new, *names])
+    meanings = meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
     earlier = {
         n: collect_results(ledger, n, metrics=asked, units=units, outcomes=meanings.defined).records
@@ -71,7 +72,8 @@ def changes_since(
         earlier[old] = _in_slice(earlier[old], where)
     if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
         after, earlier = _with_same_outcomes(ledger, after, earlier, kept)
-    before, both = earlier[old], (find_experiment(ledger, old), find_experiment(ledger, new))
+    before = earlier[old]
+    both = (find_experiment(ledger, old), find_experiment(ledger, new))
     older = _older(held, earlier)
     found = compare_versions(before, after, question, is_design=has_design(*both), older=older)
     causes = [
@@ -100,7 +102,8 @@ def _with_same_outcomes(
     kept: Sequence[Outcome],
 ) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
     """Return the runs with their outcomes. The lists of the earlier ones are used up, to save memory."""
-    every, named = list(after), meanings_of(after).named
+    every = list(after)
+    named = meanings_of(after).named
     sizes = {name: len(runs) for name, runs in earlier.items()}
     for runs in earlier.values():
         then = replace(meanings_of(runs), named=named)  # only the user's names count
@@ -135,7 +138,8 @@ def has_design(*experiments: Experiment) -> bool:
 def _of_experiment(*experiments: Experiment) -> list[str]:
     """Return the changes that the settings of single runs do not show."""
     old, new = map(readable_config, experiments)
-    was, now = old.experiment.replicates, new.experiment.replicates
+    was = old.experiment.replicates
+    now = new.experiment.replicates
     changes = {
         f"replicates {was} -> {now}": was != now,
         "experiment.until changed": old.experiment.until != new.experiment.until,
@@ -156,11 +160,14 @@ def _files(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
 def _settings(
     before: Sequence[RunRecord], after: Sequence[RunRecord], partners: Mapping[str, str]
 ) -> list[str]:
-    earlier, later, changes = _by_label(before), _by_label(after), list[str]()
+    earlier = _by_label(before)
+    later = _by_label(after)
+    changes = list[str]()
     model = Provenance.of(stored_model(after[0].config["model"]))
     of_files = {*model.version_keys} - {model.name_key}
     for label, old_label in partners.items():
-        was, now = earlier[old_label], later[label]
+        was = earlier[old_label]
+        now = later[label]
         keys = [key for key in was | now if was.get(key) != now.get(key) and key not in of_files]
         changes += [shortened(f"{key} {was.get(key)} -> {now.get(key)}", 200) for key in keys]
     return list(dict.fromkeys(changes))

@@ -20,12 +20,14 @@ def remove_files(
 
     Files that may be the user's stay, and `note` gets their location.
     """
-    record, attempts = DeliveryRecord(workspace), [(a.run_key, a.attempt) for a in unused]
+    record = DeliveryRecord(workspace)
+    attempts = [(a.run_key, a.attempt) for a in unused]
     names = {attempt_name(*each) for each in attempts}
     for run in record.pending_runs():
         if run.partition("-")[0] in names:
             record.finish(run)
-    files, live = RunFiles(workspace), ActivityFiles(workspace)
+    files = RunFiles(workspace)
+    live = ActivityFiles(workspace)
     for run_key in live.runs_with_output() & {each.run_key for each in unused}:
         live.output_file(run_key).unlink(missing_ok=True)
     for folder in files.unfinished():

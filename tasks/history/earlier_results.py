@@ -51,12 +51,14 @@ def _of_this_command(session: Session) -> list[Experiment]:
 
     A new command follows the model's last experiment, if the model was edited since.
     """
-    config, everyone = session.config, session.ledger.experiments()
+    config = session.config
+    everyone = session.ledger.experiments()
     generated = re.compile(rf"{re.escape(config.experiment.title)}-[0-9a-f]{{8}}")
     if not generated.fullmatch(session.name):
         return [e for e in everyone if session.name in (e.name, e.environment.get(FORMER_NAME))]
     key = Provenance.of(stored_model(config.model)).name_key
-    program, code_hash = getattr(config, key), getattr(config, "code", None)
+    program = getattr(config, key)
+    code_hash = getattr(config, "code", None)
     alike = [e for e in everyone if generated.fullmatch(e.name) and e.config.get(key) == program]
     same = [e for e in alike if e.name == session.name or command_of(e) == config.output.command]
     return same or [each for each in alike[:1] if each.config.get("code") != code_hash]
@@ -88,7 +90,8 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
         return
     changes = changes_since(session.ledger, old, session.name, after, Question.of(session.config))
     if changes.regression.partners:
-        found, command = changes.findings, ("compare", session.name, "--against", old)
+        found = changes.findings
+        command = ("compare", session.name, "--against", old)
         session.log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
         steps = [NextStep("each point:", command)] if found.tables else []
         session.listener.changed(replace(found, next_steps=steps), session)

@@ -32,7 +32,8 @@ def name_apart(config: ExperimentConfig, plan: Plan) -> str | None:
         return None
     usual, own = generated_names(config, plan.key)
     with opened(workspace.folder) as (_, ledger):
-        other, has_own = ledger.experiment(usual), ledger.has_experiment(own)
+        other = ledger.experiment(usual)
+        has_own = ledger.has_experiment(own)
     is_taken = other is not None and _judgement(readable_config(other)) != _judgement(config)
     return own if is_taken or has_own else None
 
@@ -45,7 +46,8 @@ def with_name(config: ExperimentConfig, name: str | None) -> ExperimentConfig:
 
 def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
     """Return the usual name of an experiment with this key, and the one of `name_apart`."""
-    title, key = config.experiment.title, planner_of(config).name_key(key)
+    title = config.experiment.title
+    key = planner_of(config).name_key(key)
     return f"{title}-{key[:8]}", f"{title}-{content_hash([key, _judgement(config)])[:8]}"
 
 

@@ -59,8 +59,11 @@ class Growth:
     def __init__(
         self, ledger: Ledger, existing: Experiment, plan: Plan, config: ExperimentConfig
     ) -> None:
-        self._ledger, self._existing, self._first = ledger, existing, plan
-        self._config, self._rules = config, continuation_of(config)
+        self._ledger = ledger
+        self._existing = existing
+        self._first = plan
+        self._config = config
+        self._rules = continuation_of(config)
         self._is_adaptive = self._rules.method.traits.is_adaptive
 
     @cached_property
@@ -80,7 +83,8 @@ class Growth:
         """
         if not self._conflicts:
             return
-        name, files = self._first.name, _changed_files(self._existing, self._config)
+        name = self._first.name
+        files = _changed_files(self._existing, self._config)
         raise ExperimentConflict(
             f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}",
             advice=self._rules.advice_on_conflict(name, has_other_files=bool(files)),
@@ -88,7 +92,8 @@ class Growth:
 
     def why_start_over(self) -> str | None:
         """Return why the stored experiment must make way for a new one, or None."""
-        existing, config = self._existing, self._config
+        existing = self._existing
+        config = self._config
         is_same_model = existing.config["model"] == config.model
         if is_same_model and existing.key != self.plan.key and (reason := self._why_outdated()):
             return reason
@@ -104,7 +109,8 @@ class Growth:
 
     def _follows_failure(self) -> bool:
         """Return whether the experiment has failed, or has only stood in for this command that failed."""
-        existing, command = self._existing, self._config.output.command
+        existing = self._existing
+        command = self._config.output.command
         if existing.state == State.FAILED:
             return True
         former = (
@@ -119,7 +125,8 @@ class Growth:
 
     def _why_outdated(self) -> str | None:
         """Return why today's code cannot add to the experiment, or None if it can."""
-        existing, model = self._existing, load_model(self._config.model)
+        existing = self._existing
+        model = load_model(self._config.model)
         if has_run(self._ledger, existing.name, RUNS.c.model_version != model.version()):
             return f"the code that simulates {existing.name} has changed{_upgrades(existing)}"
         runs = run_of_each_point(self._ledger, existing.name)
@@ -136,11 +143,13 @@ class Growth:
     @cached_property
     def _other_steering(self) -> list[str]:
         """The reasons why today's settings would not have led the method to the stored runs."""
-        rules, before = self._rules, continuation_of(self._stored[0])
+        rules = self._rules
+        before = continuation_of(self._stored[0])
         return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
 
     def _checks_fail_other_runs(self) -> bool:
-        before, config = self._stored[0], self._config
+        before = self._stored[0]
+        config = self._config
         if steering_checks(before) == steering_checks(config):
             return False
         runs = finished_runs(self._ledger, self._existing.name)
@@ -149,7 +158,8 @@ class Growth:
 
     @cached_property
     def _conflicts(self) -> list[str]:
-        existing, config = self._existing, self._config
+        existing = self._existing
+        config = self._config
         if existing.key == self.plan.key:
             is_same = planner_of(readable_config(existing)).is_identified_by(
                 existing.key, self.plan.key
@@ -198,7 +208,8 @@ def _other_inputs(
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
-    had, has = before.experiment.seeds or (), config.experiment.seeds or ()
+    had = before.experiment.seeds or ()
+    has = config.experiment.seeds or ()
     if has and not had:
         conflicts.append("it had no experiment.seeds")
     elif has[: len(had)] != had:
@@ -222,7 +233,8 @@ def _lost_points(
     old = planner_of(before).plan(Round(points))
     if old.key != existing.key:
         conflicts.append("its stored configuration or a data file has changed")
-    missing, keys = [], set[str]()
+    missing = []
+    keys = set[str]()
     for label, parts in zip(old.labels, map(result_relevant, old.configs), strict=True):
         if content_hash(parts) not in new:
             missing.append(label)

@@ -74,7 +74,8 @@ def use_of_name(
         _expect_own_folder(ledger, plan.name)
         return NameUse(Way.NEW, plan)
     existing = _to_continue(ledger, stored, plan, config)
-    goes_back, is_empty = existing.key != stored.key, not has_results(ledger, existing)
+    goes_back = existing.key != stored.key
+    is_empty = not has_results(ledger, existing)
     if is_empty and not planner_of(config).is_identified_by(plan.key, existing.key):
         return NameUse(Way.REPLACE, plan, existing, goes_back)
     growth = Growth(ledger, existing, plan, config)

@@ -102,7 +102,9 @@ def _verdict(
     warnings: Sequence[str],
 ) -> dict[str, Any]:
     """Return the fields of a night that follows the `good` ones."""
-    last, name, question = good[-1], str(config.experiment.name), Question.of(config)
+    last = good[-1]
+    name = str(config.experiment.name)
+    question = Question.of(config)
     held, of_deleted = _references(good)
     outcomes = last.outcomes if last.status == Status.PASSED else ()
     if not outcomes:  # an accepted night starts afresh, and earlier releases stored none
@@ -124,7 +126,8 @@ def _verdict(
             | kept
             | {"replicates_needed": last.replicates_needed, "notes": (*advice, *warnings)}
         )
-    regression, worse = changes.regression, changes.regression.worse
+    regression = changes.regression
+    worse = changes.regression.worse
     every = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
     ranked = sorted(every, key=lambda each: not each.is_finding)
     staying = tuple(held_after(regression, last.name, held, question.alpha))
@@ -165,7 +168,8 @@ def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
     for night in good:
         for each in night.held:
             heirs.setdefault((each.night, each.point_there, each.metric), (night.name, each.point))
-    held, notes = [], []
+    held = []
+    notes = []
     for each in last.held:
         if each.night in names:
             held.append(each)
@@ -308,7 +312,8 @@ def _runs(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
 def _causes(changes: Changes, after: Sequence[RunRecord]) -> tuple[str, ...]:
     """Return why two nights have different runs."""
     partners = changes.regression.partners
-    kept, causes = {*partners.values()}, list(changes.causes)
+    kept = {*partners.values()}
+    causes = list(changes.causes)
     causes += [f"point {run.label} removed" for run in changes.before if run.label not in kept]
     causes += [f"point {run.label} added" for run in after if run.label not in partners]
     causes += [f"point {was} renamed to {now}" for now, was in partners.items() if was != now]

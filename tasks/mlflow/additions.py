@@ -25,10 +25,13 @@ if TYPE_CHECKING:
     from mlflow import MlflowClient
     from mlflow.entities import DatasetInput, Run
 
-NOTE, NAME, PARENT = "mlflow.note.content", "mlflow.runName", "mlflow.parentRunId"
+NOTE = "mlflow.note.content"
+NAME = "mlflow.runName"
+PARENT = "mlflow.parentRunId"
 WRITTEN = "mlflow.quorumlab.written."
 """Prefix of the tags with the hashes. MLflow's pages hide tags that begin with `mlflow.`."""
-SHOWN_BY, LIVE = "mlflow.quorumlab.shown_by", "live/"
+SHOWN_BY = "mlflow.quorumlab.shown_by"
+LIVE = "live/"
 """A run with this tag has shown the progress of a command, in the metrics with this prefix."""
 NEVER_COPIED = ("quorumlab.", WRITTEN, SHOWN_BY, NOTE, PARENT)
 MAX_TAG = 5_000
@@ -79,7 +82,8 @@ def additions_to(
 ) -> Additions:
     """Return what users have added to a run. `settings` are the keys of quorumlab's parameters."""
     run = client.get_run(run_id)
-    data, files = run.data, dict(_files(client, run_id))
+    data = run.data
+    files = dict(_files(client, run_id))
     written = _written(data.tags) or _written(_guess(client, run, files, successor, settings))
 
     def is_added(*item: object) -> bool:
@@ -124,7 +128,9 @@ def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
 
 def tags_to_update(run: Run, wanted: Mapping[str, str]) -> dict[str, str]:
     """Return the tags to set so that a run has the wanted ones, with a user's name and description."""
-    present, written, tags = run.data.tags, _written(run.data.tags), dict(wanted)
+    present = run.data.tags
+    written = _written(run.data.tags)
+    tags = dict(wanted)
     if _hash("tag", NAME, present.get(NAME)) not in written:
         del tags[NAME]
     lines = (x for x in _note_of(run).splitlines() if _hash("line", x) not in written)
@@ -174,7 +180,8 @@ def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bo
     """Copy additions to a run; return whether all had room there. Repeating it doubles nothing."""
     from mlflow.entities import Param
 
-    old, new = added.run, client.get_run(successor).data
+    old = added.run
+    new = client.get_run(successor).data
     for key, value in added.tags.items():
         client.set_tag(successor, key, value)
     params = [Param(key, value) for key, value in added.params.items() if key not in new.params]

@@ -28,7 +28,8 @@ if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
-RETRIES, PATIENT_RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES", "7"
+RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES"
+PATIENT_RETRIES = "7"
 TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
 MANY_RUNS = 20
 """Fewer take MLflow itself less than a second."""

@@ -139,7 +139,8 @@ def contents_of(
     replicates: bool,
 ) -> list[Content]:
     """Return the points that have ended, their replicates if asked for, and the experiment."""
-    results, folder = outcome.results, workspace.experiment(experiment.name)
+    results = outcome.results
+    folder = workspace.experiment(experiment.name)
     ended: dict[int, list[RunRecord]] = {}
     for record in results.records:
         if record.state in ENDED:
@@ -167,7 +168,8 @@ def contents_of(
         fitted = _fitted(results.records[0])
         tags = settings[0].tags | _origin(experiment, source_of({}))
         return [whole(params=params[0] | fitted, tags=tags)]
-    keys, tables = metric_keys(results), _Tables(results.records)
+    keys = metric_keys(results)
+    tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
     first = first_result(results.meanings.main(keys), results.records[0])
@@ -364,7 +366,8 @@ class _Tables:
         return self._table.groupby("label", sort=False).indices
 
     def texts(self, label: str) -> dict[str, str]:
-        rows, parts = self._rows[label], list[str]()
+        rows = self._rows[label]
+        parts = list[str]()
         for first in range(0, len(rows), LINES_AT_ONCE):
             part = self._table.take(rows[first : first + LINES_AT_ONCE])
             head, *lines = csv_lines({str(name): part[name].tolist() for name in part})

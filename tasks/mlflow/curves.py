@@ -21,7 +21,8 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 
 MAX_ROWS = 100
 """The most values of a curve. A longer curve gets the means of spans of steps."""
-FEW_POINTS, FEWER_ROWS = 10, 33
+FEW_POINTS = 10
+FEWER_ROWS = 33
 """With more points than this, curves get so many values, since writing them takes most of the time."""
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}

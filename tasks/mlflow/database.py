@@ -17,7 +17,8 @@ from quorumlab.sim_core.ledger.sqlite_files import choose_journal, connect_read_
 from quorumlab.sim_core.system.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 
-DATABASE, FILES = "mlflow.db", "mlartifacts"
+DATABASE = "mlflow.db"
+FILES = "mlartifacts"
 TEMPLATE = Path(sys.prefix) / DATABASE
 """Empty database that `make` lets MLflow create, since its migrations take 3 s."""
 UNFINISHED = "mlflow.new.db"

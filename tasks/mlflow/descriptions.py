@@ -15,7 +15,8 @@ from quorumlab.tasks.mlflow.names import OWN
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
-MAX_FRAMES, MAX_LINE = 3, 300
+MAX_FRAMES = 3
+MAX_LINE = 300
 MAX_NOTE = 3_000
 """Characters of a description, which leaves room for a link to the points, and for users."""
 
@@ -53,7 +54,9 @@ def _within_limit(note: str) -> str:
 
 def describe_experiment(outcome: Outcome) -> str:
     """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
-    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
+    counts = outcome.counts
+    validation = outcome.validation
+    comparison = outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
     if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):

@@ -56,7 +56,8 @@ def expect_callers_place(tracking: TrackingConfig, workspace: Path) -> None:
         from mlflow.exceptions import MlflowException
 
         try:
-            number, name = _callers_id(client, tracking), caller.experiment_name
+            number = _callers_id(client, tracking)
+            name = caller.experiment_name
             found = client.get_experiment(number) if number else client.get_experiment_by_name(name)
         except MlflowException as error:
             if error.error_code not in ("RESOURCE_DOES_NOT_EXIST", "INVALID_PARAMETER_VALUE"):
@@ -142,7 +143,8 @@ def follow_renames(
     """
     everyone = sorted(ledger.experiments(), key=lambda each: each.created_at)
     for kept in everyone:
-        former, began = kept.environment.get(FORMER_NAME), repr(kept.created_at)
+        former = kept.environment.get(FORMER_NAME)
+        began = repr(kept.created_at)
         if former is None or name not in (former, kept.name):
             continue
         keeper = replace(owner, experiment=kept) if owner else Owner(ledger, kept, ledger.workspace)

@@ -19,7 +19,8 @@ LINK = "Points with their means: [{0}](#/experiments/{1}/runs?workflowType=machi
 
 def delete_view(client: MlflowClient, group: str, owner: Owner, *, is_name_shared: bool) -> None:
     """Delete the owner's view, and the link to it. One without a mark stays if others may use it."""
-    name, tags = owner.experiment.name, client.get_experiment(group).tags
+    name = owner.experiment.name
+    tags = client.get_experiment(group).tags
     for title in (name, f"{name}-{owner.mark}"):
         view = tags.get(f"{VIEW}{title}", "")
         is_unmarked = bool(view) and MARK not in view

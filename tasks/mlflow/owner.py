@@ -31,8 +31,10 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
-EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
-CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
+EXPERIMENT = "quorumlab.experiment"
+KIND = "quorumlab.kind"
+CONTENT = "quorumlab.content"
+SUBJECT = "quorumlab.subject"
 USER = "mlflow.user"
 BEGAN = "mlflow.quorumlab.began"
 """Tells apart the experiments that have had one name."""

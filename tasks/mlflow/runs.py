@@ -168,7 +168,9 @@ def publish_experiment(
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
     """
-    tracking, workspace, contents = job.tracking, job.workspace, job.contents
+    tracking = job.tracking
+    workspace = job.workspace
+    contents = job.contents
     experiment = find_experiment(ledger, job.name)
     points = [content for content in contents if content.kind == "point"]
     problems: list[str] = []
@@ -188,12 +190,14 @@ def publish_experiment(
         ids: dict[str, str] = {}
         if any(content.digest not in complete for content in nested):
             parent = _open_parent(target, whole)
-            ids[WHOLE], found = parent.info.run_id, _unique([*found, parent])
+            ids[WHOLE] = parent.info.run_id
+            found = _unique([*found, parent])
         for n_done, content in enumerate(nested, 1):
             same = complete.get(content.digest)
             ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
             after_run(n_done)
-        written, first_parent = await_files(), ids.get(WHOLE)
+        written = await_files()
+        first_parent = ids.get(WHOLE)
         whole = replace(
             whole, note=_with_link(written.note, group, [ids[p.subject] for p in points])
         )
@@ -249,7 +253,8 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
     """Return the id of a run with this content: a new one, unless there is the same already."""
     if same is None:
         return _create(target, content, parent)
-    run, tags = str(same.info.run_id), same.data.tags
+    run = str(same.info.run_id)
+    tags = same.data.tags
     if parent and tags.get(PARENT) != parent:
         target.client.set_tag(run, PARENT, parent)
     if LACKS_FILES in tags and _upload(target, same.info, content.texts(), content.folder):
@@ -337,7 +342,8 @@ def _successors(
     current = set(ids.values())
     for run in found:
         if run.info.run_id not in current:
-            tags, name = run.data.tags, labels.get(run.info.run_id, run.info.run_name)
+            tags = run.data.tags
+            name = labels.get(run.info.run_id, run.info.run_name)
             yield run, ids.get(tags.get(SUBJECT, "")) or named.get(f"{tags.get(KIND)} {name}")
 
 
@@ -346,9 +352,11 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
 
     So is a run that the login may not delete, or its point would be there twice.
     """
-    client, run = target.client, old.info.run_id
+    client = target.client
+    run = old.info.run_id
     end_run(client, old)
-    is_redundant = has_files = False
+    is_redundant = False
+    has_files = False
     with target.optional_files(run):
         added = additions_to(client, run, successor, settings)
         has_files = bool(added and added.files)

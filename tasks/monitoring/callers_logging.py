@@ -27,7 +27,8 @@ class Relay(logging.Handler):
         super().__init__()
         self.files: list[logging.Handler] = []
         self.usual = logging.Logger(ROOT.name, ROOT.level)  # noqa: LOG001 - it must stay unregistered
-        self.usual.parent, self.usual.propagate = ROOT.parent, ROOT.propagate
+        self.usual.parent = ROOT.parent
+        self.usual.propagate = ROOT.propagate
         self.usual.handlers, ROOT.handlers = ROOT.handlers, [self]
         ROOT.propagate = False
 

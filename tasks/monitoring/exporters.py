@@ -169,7 +169,8 @@ class Traces:
     def stage(self, name: str, **values: str | int) -> Iterator[None]:
         """Trace the block as the parent of all spans that any thread starts during it."""
         with self.span(name, **values) as context:
-            before, self._context = self._context, context
+            before = self._context
+            self._context = context
             try:
                 yield
             finally:

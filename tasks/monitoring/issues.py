@@ -28,7 +28,8 @@ REPEAT_SECONDS = 3600.0
 """Time before the same issue is reported again."""
 MIN_CALLS = 10
 """Minimum number of calls for an error rate."""
-MIN_RATES, MAX_RATES = 7, 12
+MIN_RATES = 7
+MAX_RATES = 12
 """Throughput checks needed to detect a drop, and checks kept."""
 LOG = logging.getLogger("quorumlab.alerts")
 
@@ -112,7 +113,8 @@ class Changes:
         Throughput is None while no run is executed. It has to be low for two checks in a row, and lower
         than in each check before them, since points of a sweep differ in speed.
         """
-        responses, errors = [0.0], [0.0]
+        responses = [0.0]
+        errors = [0.0]
         for name, now in operations.items():
             old = self._operations.get(name, OperationFigures(0, 0, 0, 0.0))
             count = now.count - old.count
@@ -147,7 +149,8 @@ class Alerts:
         Raises:
             ConfigurationError: the environment names a receiver that Apprise does not know.
         """
-        self._title, self._show = f"quorumlab: {experiment}", show
+        self._title = f"quorumlab: {experiment}"
+        self._show = show
         self._reported: dict[str, float] = {}
         self._receivers: Apprise | None = None
         self._old_receivers = OldReceivers(experiment)

@@ -146,7 +146,8 @@ def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[N
     if target is None or (is_worker and not target.folder.is_dir()):
         yield
         return
-    settings, folder = target.settings, target.folder
+    settings = target.settings
+    folder = target.folder
     max_bytes = 0 if is_worker else MAX_BYTES
     file: logging.Handler = logging.NullHandler()
     try:

@@ -89,7 +89,8 @@ def profile_memory(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
     import memray
 
     with TemporaryFolder() as folder:
-        record, page = Path(folder, "memory.bin"), Path(folder, "memory.html")
+        record = Path(folder, "memory.bin")
+        page = Path(folder, "memory.html")
         with memray.Tracker(record):
             yield from items
         command = (sys.executable, "-P", "-m", "memray", "flamegraph", "--no-web", "-o", page)
@@ -102,18 +103,21 @@ def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
     steps = spec.config.simulation.steps
     tracemalloc.start()
     try:
-        first_step, first = 0, _heap_snapshot()
+        first_step = 0
+        first = _heap_snapshot()
         last = first
         for item in items:
             if isinstance(item, Segment) and item.next_step == steps:
                 last = _heap_snapshot()
             elif isinstance(item, Segment) and item.first_step < steps // 2 <= item.next_step:
-                first_step, first = item.next_step, _heap_snapshot()
+                first_step = item.next_step
+                first = _heap_snapshot()
             yield item
     finally:
         tracemalloc.stop()
     lines = last[0].compare_to(first[0], "lineno")
-    held, grown = sum(n.size for n in lines) / 1e6, sum(n.size_diff for n in lines) / 1e6
+    held = sum(n.size for n in lines) / 1e6
+    grown = sum(n.size_diff for n in lines) / 1e6
     report = [
         f"Python heap of the run: {held:.2f} MB, {grown:+.2f} MB from step {first_step} to {steps}",
         "\nGrowth by source line:",

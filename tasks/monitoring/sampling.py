@@ -26,12 +26,14 @@ if TYPE_CHECKING:
 
 LOG = logging.getLogger("quorumlab.telemetry")
 FILE = "resources.jsonl"
-TIME, ISSUE = "time", "issue"
+TIME = "time"
+ISSUE = "issue"
 MEGABYTE = 1e6
 """The unit of MLflow's system metrics."""
 OTHERS = "other_programs_cpu_percentage"
 MEMORY = "system_memory_usage_percentage"
-STEPS, RUNS = "committed_steps", "finished_runs"
+STEPS = "committed_steps"
+RUNS = "finished_runs"
 MAX_WAIT_SECONDS = 5.0
 """Timeout for a sample, for example if Ray does not respond."""
 MIN_RATE_SECONDS = 0.05
@@ -48,7 +50,8 @@ class ResourceUsage:
     def __init__(self) -> None:
         self._root = psutil.Process()
         self._first = _traffic()
-        self._clock, self._machine = time.monotonic(), _machine_seconds()
+        self._clock = time.monotonic()
+        self._machine = _machine_seconds()
         self._spent = {process: cpu for process, (_, cpu) in self._processes().items()}
         self._parents = _parents_of(self._spent)
 
@@ -56,7 +59,8 @@ class ResourceUsage:
         """Return the current usage. Shared memory is counted once per process."""
         processes = self._processes()
         driver, *workers = (rss for rss, _ in processes.values())
-        (used, most), disk = memory_use(), psutil.disk_usage(os.sep)
+        (used, most) = memory_use()
+        disk = psutil.disk_usage(os.sep)
         return {
             "process_tree_rss_megabytes": driver + sum(workers),
             "driver_rss_megabytes": driver,
@@ -74,15 +78,19 @@ class ResourceUsage:
 
     def _rates(self, spent: dict[psutil.Process, float]) -> dict[str, float]:
         """Return CPU percentages: of one processor for this process tree, otherwise of those allowed."""
-        now, (busy, total) = time.monotonic(), _machine_seconds()
-        seconds, all_seconds = now - self._clock, total - self._machine[1]
+        now = time.monotonic()
+        (busy, total) = _machine_seconds()
+        seconds = now - self._clock
+        all_seconds = total - self._machine[1]
         if min(seconds, all_seconds) < MIN_RATE_SECONDS:
             return {}
         ours = sum(max(0.0, cpu - self._spent.get(process, 0.0)) for process, cpu in spent.items())
         # A parent has taken over all the seconds of an ended child, also those that were counted.
         ours = max(0.0, ours - sum(map(self._spent.__getitem__, self._taken_over(spent))))
         used = busy - self._machine[0]
-        self._clock, self._machine, self._spent = now, (busy, total), spent
+        self._clock = now
+        self._machine = (busy, total)
+        self._spent = spent
         self._parents = _parents_of(spent)
         return {
             "process_tree_cpu_percentage": 100 * ours / seconds,
@@ -106,7 +114,8 @@ class ResourceUsage:
         The seconds include those of its children that have ended. Most forks of short runs begin and
         end between two samples.
         """
-        found, family = {}, list[psutil.Process]()
+        found = {}
+        family = list[psutil.Process]()
         for root in (self._root, *OUTSIDE_WORKERS):
             with suppress(psutil.Error):  # it has ended
                 family += [root, *root.children(recursive=True)]
@@ -130,7 +139,8 @@ def _parents_of(processes: Iterable[psutil.Process]) -> dict[int, int]:
 
 def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
     """Return how many threads and open files the processes have."""
-    threads = files = 0.0
+    threads = 0.0
+    files = 0.0
     for process in processes:
         with suppress(psutil.Error):  # it has ended
             threads += process.num_threads()
@@ -140,7 +150,8 @@ def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
 
 def _machine_seconds() -> tuple[float, float]:
     """Return the busy and total seconds of the processors that we may use. Other jobs have the rest."""
-    every, allowed = psutil.cpu_times(percpu=True), allowed_processors()
+    every = psutil.cpu_times(percpu=True)
+    allowed = allowed_processors()
     ours = [times for number, times in enumerate(every) if number in allowed] or every
     total = sum(sum(times[:8]) for times in ours)  # guest time is already included in user time
     return total - sum(times.idle + getattr(times, "iowait", 0.0) for times in ours), total
@@ -148,7 +159,8 @@ def _machine_seconds() -> tuple[float, float]:
 
 def _traffic() -> dict[str, float]:
     """Return the machine's counters of network and disk; a container may have none."""
-    network, disk = psutil.net_io_counters(), psutil.disk_io_counters()
+    network = psutil.net_io_counters()
+    disk = psutil.disk_io_counters()
     return {
         "network_receive_megabytes": network.bytes_recv / MEGABYTE if network else 0.0,
         "network_transmit_megabytes": network.bytes_sent / MEGABYTE if network else 0.0,
@@ -168,8 +180,10 @@ def resource_samples(
 
     `keep` receives each sample, and `more` supplies extra values.
     """
-    usage, began = ResourceUsage(), 0
-    stop, lock = threading.Event(), threading.Lock()
+    usage = ResourceUsage()
+    began = 0
+    stop = threading.Event()
+    lock = threading.Lock()
 
     def take() -> None:
         nonlocal began

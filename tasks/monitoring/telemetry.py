@@ -33,7 +33,8 @@ from quorumlab.tasks.monitoring.sampling import (
     resource_samples,
 )
 
-BATCH, STAGE = "batch", "stage."
+BATCH = "batch"
+STAGE = "stage."
 CHECK_SAMPLES = 30
 """Samples between checks for issues. Shorter problems are not worth an alert."""
 
@@ -57,15 +58,20 @@ class Telemetry:
         Raises:
             ConfigurationError: the environment names a receiver of alerts or traces that cannot be used.
         """
-        self.experiment, self.operations = experiment, operations
-        self.steps = self.node_steps = 0
+        self.experiment = experiment
+        self.operations = operations
+        self.steps = 0
+        self.node_steps = 0
         self.runs: Counter[str] = Counter(planned=0, finished=0, failed=0)
         self._queue_counts: Callable[[], QueueCounts] = QueueCounts
         self.samples: deque[Resources] = deque(maxlen=CHECK_SAMPLES)
         self.issues: list[dict[str, Any]] = []
         """Reported issues with their times."""
-        self._monitoring, self._limits, self._clock = monitoring, alerts, clock
-        self._alerts, self._changes = Alerts(experiment, show), Changes()
+        self._monitoring = monitoring
+        self._limits = alerts
+        self._clock = clock
+        self._alerts = Alerts(experiment, show)
+        self._changes = Changes()
         self._folder = folder
         self._traces = Traces(enabled=monitoring.enabled)
         self._more: Callable[[], Mapping[str, float]] = dict
@@ -84,7 +90,8 @@ class Telemetry:
         Raises:
             ConfigurationError: the port of the metrics is taken.
         """
-        port, gateway = self._monitoring.port, os.environ.get(PUSH_GATEWAY)
+        port = self._monitoring.port
+        gateway = os.environ.get(PUSH_GATEWAY)
         with ExitStack() as stack:
             if self._monitoring.enabled and port is not None:
                 stack.enter_context(serving(port, self.metrics, self.health, self._is_executing))
@@ -116,7 +123,8 @@ class Telemetry:
         self, figures: Callable[[], Mapping[str, float]], queue: Callable[[], QueueCounts]
     ) -> Iterator[None]:
         """Add an executor's figures to the samples during the block, and export a queue's counts."""
-        self._more, self._queue_counts = figures, queue
+        self._more = figures
+        self._queue_counts = queue
         try:
             yield
         finally:
@@ -139,13 +147,15 @@ class Telemetry:
 
     def check(self) -> list[Issue]:
         """Return the issues since the last check."""
-        now, steps = self._clock(), self.node_steps
+        now = self._clock()
+        steps = self.node_steps
         elapsed = max(now - self._checked, 1e-3)
         has_compiled = self._compiled is not None and self._compiled >= self._checked
         rate = None
         if self._is_executing() and not has_compiled:
             rate = (steps - self._checked_steps) / elapsed
-        self._checked, self._checked_steps = now, steps
+        self._checked = now
+        self._checked_steps = steps
         figures = {
             "cpu_percent": fmean(sample.get(OTHERS, 0.0) for sample in self.samples),
             "memory_percent": self.samples[-1][MEMORY],
@@ -179,7 +189,8 @@ class Telemetry:
 
     def segment(self, batch: Any, segment: Segment, spec: RunSpec) -> None:
         """Count a segment that has arrived from a worker."""
-        n_steps, seconds = segment.next_step - segment.first_step, segment.resources.wall_seconds
+        n_steps = segment.next_step - segment.first_step
+        seconds = segment.resources.wall_seconds
         with self._lock:
             self._progressed = self._clock()
             self.steps += n_steps
@@ -210,7 +221,8 @@ class Telemetry:
     def health(self) -> dict[str, str]:
         """Return the state of each component: ok, or what is wrong."""
         commits = self.operations.figures().get("ledger.commit")
-        n_failed, idle = commits.errors if commits else 0, self._idle_seconds()
+        n_failed = commits.errors if commits else 0
+        idle = self._idle_seconds()
         is_stalled = idle > (self._limits.stalled_seconds or float("inf"))
         return {
             "ledger": f"{n_failed} transactions failed" if n_failed else "ok",

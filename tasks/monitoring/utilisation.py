@@ -17,7 +17,8 @@ from typing import Any
 
 from quorumlab.sim_core.ledger.operations import Operations
 
-MIN_SHARE, MIN_SECONDS = 0.1, 10.0
+MIN_SHARE = 0.1
+MIN_SECONDS = 10.0
 """Minimum share and duration of waiting that lead to advice."""
 LITTLE = "there is little to gain"
 ADVICE = {
@@ -80,7 +81,8 @@ class Occupancy:
         self, clock: Callable[[], float] = time.monotonic, operations: Operations | None = None
     ) -> None:
         """Begin now; how long batches wait for a worker is timed as `executor.wait`."""
-        self._clock, self._began = clock, clock()
+        self._clock = clock
+        self._began = clock()
         self._operations = operations or Operations()
         self._stays: list[BatchExecution] = []
 
@@ -154,7 +156,8 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
     >>> str(summarised([BatchExecution(0, 5, one, 0.0, 100.0), BatchExecution(1, 5, two, 0.0, 40.0)]))
     '2 workers, busy 70% of 100.0 s; the last batches kept few workers busy: try more runs at once, or shorter ones'
     """
-    first, last = dict[WorkerId, float](), dict[WorkerId, float]()
+    first = dict[WorkerId, float]()
+    last = dict[WorkerId, float]()
     nodes: dict[str, float] = defaultdict(float)
     seats = _seats(stays)
     for stay in stays:  # in the order of their beginning

@@ -29,13 +29,17 @@ from quorumlab.tasks.prefect.answer_artifact import PROGRESS, keep_for_programs,
 from quorumlab.tasks.report.markdown import findings_in_markdown
 
 LOG = logging.getLogger("quorumlab")
-UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
+UPDATE_SECONDS = 3.0
+CLOSE_SECONDS = 5.0
 MAX_FIGURES = 6
-MAX_VERDICTS, MAX_FIGURE_BYTES = 500, 500_000
-MAX_SENTENCES, MAX_PROBLEMS = 20, 200
+MAX_VERDICTS = 500
+MAX_FIGURE_BYTES = 500_000
+MAX_SENTENCES = 20
+MAX_PROBLEMS = 200
 MAX_COLUMNS = 4
 """Points with a column each in the table of results; more points have a row each."""
-MIN_LINE_SECONDS, MAX_LINE_SECONDS = 10.0, 600.0
+MIN_LINE_SECONDS = 10.0
+MAX_LINE_SECONDS = 600.0
 """The shortest and the longest time between two lines about the progress in the log."""
 MAX_ROWS = 50
 """Rows of a table in the answer."""
@@ -48,9 +52,12 @@ class ProgressArtifact:
     """A progress bar in Prefect's UI, updated every few seconds by a thread."""
 
     def __init__(self, total_steps: int, log: Log = LOG) -> None:
-        self._total, self._log = max(total_steps, 1), log
-        self._percent, self._description = 0.0, ""
-        self._began, self._next_line = time.monotonic(), MIN_LINE_SECONDS
+        self._total = max(total_steps, 1)
+        self._log = log
+        self._percent = 0.0
+        self._description = ""
+        self._began = time.monotonic()
+        self._next_line = MIN_LINE_SECONDS
         self._has_steps = False
         self._closed = threading.Event()
         run = contextvars.copy_context().run
@@ -62,7 +69,8 @@ class ProgressArtifact:
         self._total = total_steps or self._total
         self._percent = float(100 * min(done_steps, self._total) // self._total)
         if done_steps and not self._has_steps:  # the first steps get a line in the log at once
-            self._has_steps, self._next_line = True, 0.0
+            self._has_steps = True
+            self._next_line = 0.0
 
     def describe(self, activity: Activity, n_failed: int) -> None:
         """Say what is executing: beside the bar, and now and then in the log, which the page opens with."""
@@ -83,9 +91,12 @@ class ProgressArtifact:
 
     def _send(self) -> None:
         artifact: Any = None
-        shown, is_last = (-1.0, ""), False
+        shown = (-1.0, "")
+        is_last = False
         while not is_last:
-            is_last, percent, text = self._closed.is_set(), self._percent, self._description
+            is_last = self._closed.is_set()
+            percent = self._percent
+            text = self._description
             try:
                 if artifact is None:
                     artifact = create_progress_artifact(percent, key=PROGRESS)
@@ -108,7 +119,9 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
     Raises:
         httpx.HTTPError: the server does not answer.
     """
-    name, counts, warnings = outcome.name, outcome.counts, outcome.warnings[:MAX_SENTENCES]
+    name = outcome.name
+    counts = outcome.counts
+    warnings = outcome.warnings[:MAX_SENTENCES]
     count = f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
     headline = count
     if (answer := outcome.answer) is not None:

@@ -121,7 +121,8 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
             return identity is not None and mark == identity.id
         return is_own_server and _workspace_of(run.parameters) == workspace.absolute()
 
-    records, seen = [], set()
+    records = []
+    seen = set()
     with get_client(sync_client=True) as client:
         for run in _open_runs(client):
             if not is_ours(run) or not _described(run) or (run.labels or {}).get(IS_DONE):

@@ -25,9 +25,11 @@ from quorumlab.sim_core.system.folders.result_folder import ResultFolder
 from quorumlab.sim_core.system.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.text.escaping import for_file
 
-MAX_KEYS, MAX_NAME_BYTES = 6, 120
+MAX_KEYS = 6
+MAX_NAME_BYTES = 120
 """Settings that become folders, and the length of such a folder's name."""
-MAX_ROWS, LEAST_ROWS = 250_000, 250
+MAX_ROWS = 250_000
+LEAST_ROWS = 250
 """Rows of a file that replicates share, and how many each counts as at least. That bounds the memory."""
 
 
@@ -41,7 +43,8 @@ def write_data_sets(
     """
     names = table_names(r for r in records if r.state == State.FINISHED)
     data_sets = {name: f"{TABLES}/{for_file(name, names)}" for name in names}
-    results, files = ResultFolder(folder), list[Path]()
+    results = ResultFolder(folder)
+    files = list[Path]()
     results.keep_data_sets(data_sets.values(), warn)
     for name, data_set in data_sets.items():
         with results.new_data_set(data_set, warn) as new:
@@ -52,7 +55,8 @@ def write_data_sets(
 
 def _write_data_set(tables: RunTables, folder: Path) -> list[Path]:
     """Write the files of one table into a new folder, and return their paths within it."""
-    places, files = _folders_of_points(tables), []
+    places = _folders_of_points(tables)
+    files = []
     for parts in _by_file(tables.parts):
         first = parts[0]
         file = places[first.run.label] / f"{first.run.replicate:05d}.parquet"
@@ -71,11 +75,13 @@ def _has_own_file(part: Part) -> bool:
 def _by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
     """Yield the parts that go into each file of a data set."""
     for (_, has_file), alike in groupby(parts, lambda p: (p.run.label, _has_own_file(p))):
-        together, n_rows = list[Part](), 0
+        together = list[Part]()
+        n_rows = 0
         for part in alike:
             if together and (has_file or n_rows + part.stored.rows > MAX_ROWS):
                 yield together
-                together, n_rows = [], 0
+                together = []
+                n_rows = 0
             together.append(part)
             n_rows += max(LEAST_ROWS, part.stored.rows)
         yield together

@@ -33,8 +33,10 @@ NULL_PARAMETER = re.compile(rb'"parameters\.(?:[^"\\]|\\.)*":null')
 """It may have been infinite. Few documents have one, so the others need no second look."""
 ESCAPE = "quorumlab.json"
 """Name of the handler that spells out what ASCII lacks."""
-ITEMS_AT_ONCE, BYTES_AT_ONCE = 500, 2**18
-END_OF_LIST, END_OF_ITEM = b"\n  ]", b"\n    },"
+ITEMS_AT_ONCE = 500
+BYTES_AT_ONCE = 2**18
+END_OF_LIST = b"\n  ]"
+END_OF_ITEM = b"\n    },"
 
 
 def _escaped(error: UnicodeError) -> tuple[str, int]:

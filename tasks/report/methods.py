@@ -43,7 +43,8 @@ def _model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origi
     named = f" {source.title} ({code_of(source, origin.environment)})" if source else ""
     text = f"We ran the model{named} with quorumlab {version}."
     if (horizons := {record.horizon for record in records}) != {1}:
-        time, steps = config.output.time, span_of(horizons, "step")
+        time = config.output.time
+        steps = span_of(horizons, "step")
         if any(r.details.get("length", r.horizon) < r.horizon for r in records):
             steps = f"at most {steps}"
         unit = "" if time.unit == "step" else f" of {time.per_step:g} {time.unit}"

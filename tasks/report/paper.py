@@ -18,7 +18,9 @@ from quorumlab.tasks.report.page import ReportData
 
 TABLES_PER_PAGE = 10
 """LaTeX can hold back only a few floating tables."""
-PAGE_WIDTH, PAGE_HEIGHT, GAP = 78, 40, 3
+PAGE_WIDTH = 78
+PAGE_HEIGHT = 40
+GAP = 3
 """In characters and rows: what fits on a page of an article, and the space between columns."""
 
 
@@ -55,7 +57,8 @@ def in_parts(table: ReportTable) -> Iterator[ReportTable]:
             groups.append([])
         groups[-1].append(place)
     for number, (group, top) in enumerate(product(groups, range(0, len(table.rows), PAGE_HEIGHT))):
-        rows, note = table.rows[top : top + PAGE_HEIGHT], "continued" if number else table.note
+        rows = table.rows[top : top + PAGE_HEIGHT]
+        note = "continued" if number else table.note
         yield table._replace(rows=rows, note=note).columns(group)
 
 

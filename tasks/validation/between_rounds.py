@@ -34,10 +34,12 @@ class Steering:
     """Applies those checks after each round. It remembers the verdicts on the tables of runs."""
 
     def __init__(self, ledger: Ledger, config: ExperimentConfig) -> None:
-        self._ledger, checks = ledger, steering_checks(config)
+        self._ledger = ledger
+        checks = steering_checks(config)
         self._of_metrics = [check for check in checks if check.table == RUNS]
         self._of_tables = [check for check in checks if check.table != RUNS]
-        self._judged, self._reasons = set[str](), dict[str, str]()
+        self._judged = set[str]()
+        self._reasons = dict[str, str]()
 
     def failing(self, runs: Sequence[Run]) -> dict[str, str]:
         """Return the keys of the runs that fail, with a reason for each."""

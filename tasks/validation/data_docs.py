@@ -46,7 +46,8 @@ def _build(target: str, experiment: str, suites: Sequence[SuiteResult]) -> None:
             ValidationResultIdentifier,
         )
 
-        context, run = new_context(great_expectations), great_expectations.RunIdentifier(experiment)
+        context = new_context(great_expectations)
+        run = great_expectations.RunIdentifier(experiment)
         for each in suites:
             suite, result = map(_as_text, each)
             _add_notes(suite, result)
@@ -75,7 +76,8 @@ def _add_notes(suite: dict[str, Any], result: dict[str, Any]) -> None:
     unchecked = result["meta"]["not_checked"].items()
     suite["notes"] = [_note(f"Not checked: {name} ({why})") for name, why in unchecked] or None
     for each in result["results"]:
-        config, meta = each["expectation_config"], each["meta"]
+        config = each["expectation_config"]
+        meta = each["meta"]
         if runs := [f"run {run[:12]}: {text}" for run, text in meta["first_failures"].items()]:
             heading = (
                 config.get("description") or meta["rule"],

@@ -82,7 +82,8 @@ def with_suites_in(workspace: Path, runs: Checked, report: ValidationReport) -> 
 
 def _with_suites(ledger: Ledger, runs: Checked, report: ValidationReport) -> ValidationReport:
     rules = rules_of(stored_model(runs.model))
-    counted, by_table = list[Judged](), dict[str, list[Judged]]()
+    counted = list[Judged]()
+    by_table = dict[str, list[Judged]]()
     with imported_quietly() as library:
         for rule in {rule.name: rule for rule in report.rules}.values():
             own_failures = [

@@ -26,8 +26,10 @@ class Total:
     """
 
     def __init__(self, expectation: Any) -> None:
-        self.expectation, self.success = expectation, True
-        self._counts, self._examples = Counter[str](), list[Any]()
+        self.expectation = expectation
+        self.success = True
+        self._counts = Counter[str]()
+        self._examples = list[Any]()
         self.error: str | None = None
         self._observed: dict[str, Any] | None = None
 
@@ -94,7 +96,8 @@ def suite_result(name: str, table: str, judged: Sequence[Judged]) -> SuiteResult
             for rule, total, failures in judged
             if rule.status != NOT_CHECKED
         ]
-        n, n_met = len(results), sum(each.success for each in results)
+        n = len(results)
+        n_met = sum(each.success for each in results)
         whole = great_expectations.core.ExpectationSuiteValidationResult(
             success=n_met == n,
             results=results,

@@ -33,7 +33,8 @@ from quorumlab.tasks.validation.scope import Scope, scope_of
 from quorumlab.tasks.validation.suites import Judged, Total
 from quorumlab.tasks.validation.tables import Part, read_table, table_of_runs, unseen_steps
 
-ROWS_AT_ONCE, PARTS_AT_ONCE = 250_000, 2_000
+ROWS_AT_ONCE = 250_000
+PARTS_AT_ONCE = 2_000
 MAX_VALUE = 200
 PLACES = ("step", "Step", "agent")
 """Columns that say where a row is."""
@@ -43,9 +44,13 @@ class Check:
     """A user's expectation, and what it has found so far."""
 
     def __init__(self, own: OwnExpectation, expectation: Any) -> None:
-        self.own, self.scope, self.total = own, scope_of(own), Total(expectation)
-        self.n_rows = self.n_runs_without_rows = 0
-        self._first, self._violations = dict[str, str](), Counter[str]()
+        self.own = own
+        self.scope = scope_of(own)
+        self.total = Total(expectation)
+        self.n_rows = 0
+        self.n_runs_without_rows = 0
+        self._first = dict[str, str]()
+        self._violations = Counter[str]()
         self.errors: list[str | None] = []
         """For each batch, why the library could not apply the rule."""
 
@@ -101,11 +106,13 @@ class Check:
 
     def judged(self, runs: Sequence[Run]) -> Judged:
         """Return the verdict, with the failures in the order of the runs."""
-        own, keys = self.own, (run.run_key for run in runs if run.run_key in self._first)
+        own = self.own
+        keys = (run.run_key for run in runs if run.run_key in self._first)
         failures = [
             Failure.first_of(own.name, k, self._violations[k], self._first[k]) for k in keys
         ]
-        status, reason = status_of(self.n_rows, has_failed=bool(failures)), None
+        status = status_of(self.n_rows, has_failed=bool(failures))
+        reason = None
         if status == NOT_CHECKED:
             reason = "no run has values to check"
         elif self.n_runs_without_rows:
@@ -130,7 +137,8 @@ def check_table(
     """Apply checks to the table that they all name, and return the columns that any run has."""
     if (table := checks[0].own.table) == RUNS:
         return TableChecks(great_expectations, checks).check_runs(runs)
-    together, columns = defaultdict[tuple[str, ...], list[Check]](list), list[str]()
+    together = defaultdict[tuple[str, ...], list[Check]](list)
+    columns = list[str]()
     for check in checks if runs else ():  # the series of a function may differ in length
         together[tuple(check.own.columns) if table == STEPS else ()].append(check)
     for group in together.values():
@@ -142,14 +150,16 @@ class TableChecks:
     """The checks of one table. A column that a run lacks has missing values there."""
 
     def __init__(self, great_expectations: Any, checks: Sequence[Check]) -> None:
-        self._library, self._batch_of = great_expectations, batches_of_frames(great_expectations)
+        self._library = great_expectations
+        self._batch_of = batches_of_frames(great_expectations)
         self._checks = {scope: [c for c in checks if c.scope is scope] for scope in Scope}
         self._read = list(dict.fromkeys(name for check in checks for name in check.own.columns))
 
     def check_runs(self, runs: Sequence[Run]) -> list[str]:
         """Check the table `runs`, and return its columns."""
         every = table_of_runs(runs)
-        names, every = list(every.rows.columns), self._complete(every)
+        names = list(every.rows.columns)
+        every = self._complete(every)
         for check in (*self._checks[Scope.ROW], *self._checks[Scope.EXPERIMENT]):
             self._ask(check, [every])
         points = defaultdict[int, list[Run]](list)
@@ -162,7 +172,8 @@ class TableChecks:
     def check_each_run(self, ledger: Ledger, runs: Sequence[Run], table: str) -> list[str]:
         """Check another table, and return the columns that any run has."""
         known: dict[str, None] = {}
-        waiting, n_waiting = list[Part](), 0
+        waiting = list[Part]()
+        n_waiting = 0
         places = PLACES[:1] if table == STEPS else PLACES
         for stored, names in read_table(ledger, runs, table, dict.fromkeys([*places, *self._read])):
             known |= dict.fromkeys(names)
@@ -176,7 +187,8 @@ class TableChecks:
                 n_waiting += len(waiting[-1].rows)
                 if n_waiting >= ROWS_AT_ONCE or len(waiting) >= PARTS_AT_ONCE:
                     self._check_rows(waiting)
-                    waiting, n_waiting = [], 0
+                    waiting = []
+                    n_waiting = 0
         self._check_rows(waiting)
         return list(known)
 

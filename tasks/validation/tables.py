@@ -28,7 +28,8 @@ from quorumlab.sim_core.runs.records.stored import EMPTY, FINAL_AGENTS, descript
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.small_files import StoredFile
 
-STEPS_AT_ONCE, RUNS_AT_ONCE = 50_000, 50
+STEPS_AT_ONCE = 50_000
+RUNS_AT_ONCE = 50
 
 
 class Part(NamedTuple):

@@ -85,7 +85,8 @@ def check_expectations(
     from quorumlab.tasks.validation.tables import table_names
 
     checks = list(map(Check, expectations, own_expectations(expectations)))
-    tables, sound = table_names(runs), [run for run in runs if run.run_key not in breaking_rules]
+    tables = table_names(runs)
+    sound = [run for run in runs if run.run_key not in breaking_rules]
     for table in dict.fromkeys(each.table for each in expectations):
         own = [check for check in checks if check.own.table == table]
         if not _are_known(own[0].own, "table", [table], tables, must_be=are_all):

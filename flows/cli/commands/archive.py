@@ -123,7 +123,8 @@ def _chosen(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
 
 def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
     """Write the files of an experiment from the archive's own ledger, so that they agree with it."""
-    config, folder = stored_config(workspace, name), Workspace(workspace).experiment(name)
+    config = stored_config(workspace, name)
+    folder = Workspace(workspace).experiment(name)
     changes = {
         "tracking": config.tracking.model_copy(update={"kind": "off"}),
         "output": config.output.model_copy(update={"tables": True}),
@@ -148,7 +149,8 @@ def _other_posteriors(
         if not outcome.conclusion.is_sample
     }
     for experiment in experiments:
-        name, drawn = _calibration_of(experiment), readable_config(experiment).uncertainty.columns()
+        name = _calibration_of(experiment)
+        drawn = readable_config(experiment).uncertainty.columns()
         if fits.get(name or "", drawn) != drawn:
             yield (
                 f"{experiment.name} drew from an earlier state of the calibration {name}. The archive "

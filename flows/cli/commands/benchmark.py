@@ -124,7 +124,8 @@ def show_report(
     slower = [name for name, change in found.items() if change.verdict == Verdict.SLOWER]
     table = _table("median", "p95", "unit", "ratio", "change", "trend")
     for row in report["results"]:
-        name, ratio = row["name"], row.get("ratio", {"median": None})["median"]
+        name = row["name"]
+        ratio = row.get("ratio", {"median": None})["median"]
         figures = (_figure(row["median"]), _figure(row["p95"]), row["unit"])
         shown = f"{found[name].ratio - 1:+.0%}" if name in found else ""
         if name in slower:

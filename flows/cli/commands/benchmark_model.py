@@ -41,8 +41,10 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.timings import Turns
 from quorumlab.tasks.mlflow.client import tracking_address
 
-SAMPLES, MAX_SAMPLES = 5, 20
-EXPONENT_MARGIN, EXPONENT_SECONDS = 0.12, 180.0
+SAMPLES = 5
+MAX_SAMPLES = 20
+EXPONENT_MARGIN = 0.12
+EXPONENT_SECONDS = 180.0
 """Further samples are taken until an exponent is known this well, or this time is over."""
 MAX_POINTS = 50
 
@@ -131,9 +133,11 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
         return is_narrow or turns.n >= MAX_SAMPLES or time.monotonic() > end
 
     turns = take_turns(subjects, is_enough, show)
-    timings, times = turns.timings, turns.warm or turns.cold
+    timings = turns.timings
+    times = turns.warm or turns.cold
     rows = list(map(timing_row, subjects, timings, times))
-    sentences, more = list(on_warm_up(subjects[-1], timings[-1])), dict[str, Any]()
+    sentences = list(on_warm_up(subjects[-1], timings[-1]))
+    more = dict[str, Any]()
     if (growth := growth_of(plan.values, turns.with_size)) is not None:
         ending = " That includes the warm-up, which grows too." if turns.warm_up_grows else ""
         sentences.append(f"{growth}{ending}")
@@ -156,7 +160,8 @@ def _compare(
     for pair in pairs:
         expect_own_files(*pair)
     changes = differences(*pairs[0])
-    rows, sentences = [], [f"Since {reference.name}: {listed(changes) or 'no file has changed'}."]
+    rows = []
+    sentences = [f"Since {reference.name}: {listed(changes) or 'no file has changed'}."]
     rule = replace(rule, alpha=rule.alpha / len(pairs))  # 95 % for all points together
     left_out = other_settings(reference.points, earlier)
     lacks_draws = reference.has_draws and not earlier[0].runs[0].drawn
@@ -177,7 +182,8 @@ def _compare(
             "settings of uncertainty, or uncertainty.table=NAME for a calibration"
         )
     if left_out:
-        n, n_points = len(left_out), len(reference.points)
+        n = len(left_out)
+        n_points = len(reference.points)
         which = "the settings" if n == n_points else f"{n:,} of the {n_points:,} points"
         sentences.append(
             f"Not compared: {which} of {reference.name}, where the results may differ. "

@@ -96,7 +96,8 @@ def compare_experiments(
     named = merged(results.meanings for results in found.values()).named
     runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():
-        results, seed = found[name], configs[name].experiment.seed
+        results = found[name]
+        seed = configs[name].experiment.seed
         versions = tuple(model_versions(ledger, name))
         counts = sum(r.state == "finished" for r in results.records), len(results.records)
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
@@ -156,7 +157,8 @@ def compare_experiments(
         page = questions[names[0]].answer(so_far, question)
     else:
         page = compared(ledger, labels, records, question, configs[names[0]].output.time)
-    report, title = page.comparison, ", ".join(names)
+    report = page.comparison
+    title = ", ".join(names)
     assert report is not None
     notes += [*_notes(shown, report), *of_tables]
     doubts = run_doubts(shown, is_exact=question.is_deterministic)
@@ -232,7 +234,8 @@ def with_tables(
     from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
 
     runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
-    tables, stored = TableMetrics(ledger.workspace, runs), {n for run in runs for n in run.metrics}
+    tables = TableMetrics(ledger.workspace, runs)
+    stored = {n for run in runs for n in run.metrics}
     metrics = metrics if group is None else tables.by_group(metrics, group)
     expressions = {metric: parse_expression(metric) for metric in directed(metrics)}
     series = {metric: each.series if each else metric for metric, each in expressions.items()}

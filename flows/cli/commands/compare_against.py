@@ -60,10 +60,8 @@ def compare_against(
         )
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)
-    results, own = (
-        collect_results(ledger, new, metrics=metrics).within(where or {}),
-        Question.of(readable_config(experiments[1])),
-    )
+    results = collect_results(ledger, new, metrics=metrics).within(where or {})
+    own = Question.of(readable_config(experiments[1]))
     question = replace(
         own,
         metrics=own.metrics_for(metrics),
@@ -72,7 +70,8 @@ def compare_against(
         is_deterministic=deterministic or own.is_deterministic,
     )
     changes = changes_since(ledger, old, new, results.records, question, where=where)
-    every, partners = [*changes.before, *results.records], changes.regression.partners
+    every = [*changes.before, *results.records]
+    partners = changes.regression.partners
     expect_named(ledger, every, metrics)
     expect_known("metric", directed(metrics), metric_names(every))
     if not partners:
@@ -83,10 +82,8 @@ def compare_against(
     notes += [
         f"{e.name} has not ended, so this may change" for e in experiments if e.state not in ENDED
     ]
-    found, doubts = (
-        changes.findings,
-        run_doubts(results.records, is_exact=question.is_deterministic),
-    )
+    found = changes.findings
+    doubts = run_doubts(results.records, is_exact=question.is_deterministic)
     if where:
         notes.append(f"This is about the points where {in_words(where)}.")
     answer = replace(found.answer, notes=(*found.answer.notes, *notes))

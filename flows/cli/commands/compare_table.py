@@ -84,7 +84,8 @@ def compare_table(
         tradeoff=tradeoff,
         over_draws=any(run.drawn for run in table.runs),
     )
-    report, warnings = compare(table.runs, table.labels, question), list(table.warnings)
+    report = compare(table.runs, table.labels, question)
+    warnings = list(table.warnings)
     if any(ONLY_IF_EXACT in each.cautions for each in report.comparisons):
         warnings.append(f"{ONLY_IF_EXACT.text}. If it has none, pass --deterministic")
     report = replace(report, warnings=tuple(warnings))
@@ -128,6 +129,7 @@ def _write_page(
         pictures = render(found.charts(lambda _: ()))
     except ModuleNotFoundError:
         missing = "Charts need more packages: pip install 'quorumlab[all]'"
-        found, pictures = replace(found, footnotes=[missing]), {}
+        found = replace(found, footnotes=[missing])
+        pictures = {}
     subject = ReportData(Path(source).name, [], table.labels, table.runs, found, reading=notes)
     write_report(subject, pictures, file)

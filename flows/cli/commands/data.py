@@ -43,7 +43,8 @@ def list_datasets(folder: Path | None, console: Console) -> None:
 def fetch(name: str, to: Path | None, source: str | None, console: Console) -> None:
     """Download the missing files of a data set from its pinned commit, and check them."""
     expect_known("data set", [name], list(DATASETS))
-    dataset, root = DATASETS[name], data_folder(to)
+    dataset = DATASETS[name]
+    root = data_folder(to)
     fetch_dataset(dataset, root, source or GITHUB, console)
     console.print(f"[green]{name} is complete[/] in {escape(str(root / dataset.folder))}")
     console.print(f"Cite: {escape(dataset.citation)}")
@@ -54,7 +55,8 @@ def fetch(name: str, to: Path | None, source: str | None, console: Console) -> N
 def check(name: str, folder: Path | None, console: Console) -> bool:
     """Verify the checksums of a data set and return whether all files are intact."""
     expect_known("data set", [name], list(DATASETS))
-    dataset, root = DATASETS[name], data_folder(folder)
+    dataset = DATASETS[name]
+    root = data_folder(folder)
     states = file_states(dataset, root)
     for path, state in states.items():
         where = escape(str(root / dataset.folder / path))

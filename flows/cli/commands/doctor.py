@@ -174,7 +174,8 @@ def check_shared_ray(folder: Path) -> Iterator[CheckResult]:
         if (shared := find_shared_ray(folder)) is None:
             return
         with link_to_shared(shared, "quorumlab doctor") as link:
-            used, size = link.figures()["ray_cpus_in_use"], link.nodes()[0]["Resources"]["CPU"]
+            used = link.figures()["ray_cpus_in_use"]
+            size = link.nodes()[0]["Resources"]["CPU"]
     except QuorumlabError as error:
         advice = "Run quorumlab down, then up. Until then, experiments do not share the CPUs"
         yield CheckResult(
@@ -271,10 +272,12 @@ def check_ledger(workspace: Workspace) -> Iterator[CheckResult]:
 def _check_tables(
     workspace: Workspace, ledger: Ledger, checkpoints: CheckpointFolder
 ) -> Iterator[CheckResult]:
-    place, size = ledger.engine.url.render_as_string(hide_password=True), size_of(ledger.engine)
+    place = ledger.engine.url.render_as_string(hide_password=True)
+    size = size_of(ledger.engine)
     with ledger.reading() as connection:
         is_old = schema_of(connection, place) not in (None, HEAD)
-        broken, missing = damage(connection), missing_parts(connection)
+        broken = damage(connection)
+        missing = missing_parts(connection)
     if broken:
         advice = "Restore a backup; quorumlab verify names the runs that are intact"
         yield CheckResult("ledger", "problem", "; ".join(broken), advice)

@@ -50,7 +50,8 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     if for_slurm is not None:
         config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
     named = prepare(config, points)
-    config, plan = named.config, named.plan
+    config = named.config
+    plan = named.plan
     job = None if for_slurm is None else command_for(for_slurm, plan)
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
@@ -118,7 +119,8 @@ def _model_lines(
     """Return what the model says about the first point, and what it adds for a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     configs = plan.examples
-    model, lines = load_model(configs[first].model), notes_on(trials[first], configs[first])
+    model = load_model(configs[first].model)
+    lines = notes_on(trials[first], configs[first])
     lines += [line for point in others for line in model.notes_on(configs[point])]
     if plan.runs[0].spec.drawn or config.comparison.deterministic:  # the seed need not matter
         lines = [line for line in lines if line != SEED_HAS_NO_EFFECT]
@@ -127,7 +129,8 @@ def _model_lines(
 
 def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
     point = max(trials, key=lambda point: trials[point].seconds)
-    longest, shortest = trials[point], min(trial.seconds for trial in trials.values())
+    longest = trials[point]
+    shortest = min(trial.seconds for trial in trials.values())
     text = _duration(longest.seconds)
     if not longest.segments:
         text = f"over {text}; the trial was stopped then"
@@ -148,7 +151,8 @@ def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
 
 
 def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
-    about, cost = "about" if is_complete else "at least", totals.cost
+    about = "about" if is_complete else "at least"
+    cost = totals.cost
     workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
     yield Note(
         "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"

@@ -67,7 +67,8 @@ def extended(
     for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
         _set(values, key, value)
     grown = config.with_settings(values)
-    before, after = config.experiment, grown.experiment
+    before = config.experiment
+    after = grown.experiment
     if before.until is not None and after.until is None:
         raise ConfigurationError(f"{before.name} was run with experiment.until. {INSTEAD}")
     if after.until is None and not after.seeds and after.replicates < before.replicates:
@@ -91,7 +92,8 @@ def _set(values: dict[str, Any], key: str, value: Any) -> None:
 
 def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
     """Return a point of a stored experiment with a longer horizon."""
-    name, values = config.experiment.name, config.model_dump(mode="json") | point.settings
+    name = config.experiment.name
+    values = config.model_dump(mode="json") | point.settings
     had = values["simulation"]["steps"]
     if had != config.simulation.steps:
         raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")

@@ -114,7 +114,8 @@ def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
     """Return an example's files by name, and the next steps."""
     expect_known("example", [kind], list(EXAMPLES), "--example")
     example = EXAMPLES[kind]
-    code, registered = folder / "model.py", sorted(folder.glob("conf/model/*.yaml"))
+    code = folder / "model.py"
+    registered = sorted(folder.glob("conf/model/*.yaml"))
     line = f"program: {example.program}".encode()
     earlier = [file.stem for file in registered if line in file.read_bytes()]
     elsewhere = f"the example into a new folder: quorumlab init {example.folder} --example {kind}"

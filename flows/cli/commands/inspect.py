@@ -59,7 +59,8 @@ from quorumlab.sim_core.text.messages import once_in_full
 from quorumlab.tasks.report.json_files import reading_json
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
-MAX_LISTED, MAX_STATEMENTS = 20, 5
+MAX_LISTED = 20
+MAX_STATEMENTS = 5
 MAX_IN_TABLE = 2_000
 """More runs are listed in plain lines. Rich needs a second for so many."""
 STALE_SECONDS = 30.0
@@ -76,7 +77,8 @@ def show_experiments(folder: Path, console: Console) -> None:
 
 def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace) -> Iterator[str]:
     """Yield what an experiment is, how far it has come, and what it has found."""
-    source, n = source_of(experiment, workspace.folder), len(experiment.points)
+    source = source_of(experiment, workspace.folder)
+    n = len(experiment.points)
     yield f"{date_of(experiment)}; {model_in_words(source, experiment.environment)}"
     states = Counter(row.state for row in rows)
     counts = ", ".join(f"{count:,} {state}" for state, count in sorted(states.items()))
@@ -132,7 +134,8 @@ def _list_runs(
     labels = {point: printable(label_of(experiment, row)) for point, row in of_points.items()}
 
     def cells(row: RunRow) -> list[str]:
-        steps, head = f"{row.steps_done}/{row.horizon}", (row.ledger_head or "-")[:12]
+        steps = f"{row.steps_done}/{row.horizon}"
+        head = (row.ledger_head or "-")[:12]
         found = [row.run_key[:12], labels[row.point], str(row.replicate), row.state, steps, head]
         if resumes:
             found.append(f"step {resumes[row.run_key]}" if row.run_key in resumes else "")
@@ -225,7 +228,8 @@ def verify_workspace(
     """
     from quorumlab.tasks.validation.data_docs import write_data_docs
 
-    broken, unmet = list[str](), list[str]()
+    broken = list[str]()
+    unmet = list[str]()
     with opened(folder) as (workspace, ledger):
         names = [each.name for each in ledger.experiments()]
         chosen = names if target is None else [target] if target in names else []
@@ -277,7 +281,8 @@ def _validate_again(
     from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
     from quorumlab.tasks.validation.user_expectations import check_expectations
 
-    runs, problems = finished_runs(ledger, name), []
+    runs = finished_runs(ledger, name)
+    problems = []
     stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
     own = validated(ValidationConfig, stored).expectations
     with console.status("validating") as status:

@@ -59,10 +59,12 @@ class _Reporter(Terminal):
 
     def __init__(self, job: Job) -> None:
         super().__init__(Console(highlight=False))
-        self.job, self.record = job, job.progress
+        self.job = job
+        self.record = job.progress
         self.record.error = ""
         self.steps_at_start: int | None = None
-        self._doing, self._due = "", 0.0
+        self._doing = ""
+        self._due = 0.0
 
     def stage(self, text: str) -> None:
         super().stage(text)
@@ -178,7 +180,8 @@ def _run(job: Job, reporter: _Reporter) -> None:
             as_submitted=config.model_dump(mode="json", include=set(changes)),
         )
         signal.signal(signal.SIGUSR1, signal.SIG_IGN)
-        reporter.record.name, reporter.record.has_results = name, True
+        reporter.record.name = name
+        reporter.record.has_results = True
     if failure is not None:
         raise failure
 

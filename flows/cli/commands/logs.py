@@ -24,7 +24,8 @@ from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.text.escaping import for_terminal, plain_output, printable
 from quorumlab.sim_core.text.messages import shortened
 
-MAX_FILES, MAX_VALUE = 20, 200
+MAX_FILES = 20
+MAX_VALUE = 200
 
 
 def show_logs(folder: Path, start: str, console: Console) -> None:
@@ -109,7 +110,8 @@ def _settings(experiment: Experiment, row: RunRow) -> dict[str, Any]:
 
 def _given(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, object]]:
     yield "point", f"{label_of(experiment, row)}, replicate {row.replicate}"
-    settings, drawn = _settings(experiment, row), row.config.get(DRAWN, {})
+    settings = _settings(experiment, row)
+    drawn = row.config.get(DRAWN, {})
     parameters = settings.get("parameters", {})
     if fixed := {k: value for k, value in parameters.items() if f"parameters.{k}" not in drawn}:
         yield "parameters", _in_words(fixed)
@@ -126,7 +128,8 @@ def _in_words(values: Mapping[str, Any]) -> str:
 
 
 def _debugging(experiment: Experiment, row: RunRow, folder: Path) -> str:
-    run, settings = row.run_key[:12], _settings(experiment, row)
+    run = row.run_key[:12]
+    settings = _settings(experiment, row)
     options = [] if folder == Path("workspace") else ["--workspace", str(folder)]
     replay = shlex.join(["replay", run, *options])
     if "program" not in settings:

@@ -107,6 +107,7 @@ def chart_of_table(
 
 def write_chart(chart: alt.TopLevelMixin, file: Path) -> None:
     """Write a chart in the format of the file's suffix."""
-    drawing, suffix = drawing_of("plot", chart), file.suffix.lower()
+    drawing = drawing_of("plot", chart)
+    suffix = file.suffix.lower()
     is_page = suffix == ".html"
     write_whole(file, figure_page(drawing) if is_page else drawing.draw().content(suffix))

@@ -74,7 +74,8 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        every, attempts = uses_of(ledger, start), dict[int, list[Use]]()
+        every = uses_of(ledger, start)
+        attempts = dict[int, list[Use]]()
         for use in every:
             attempts.setdefault(use[1].id, []).append(use)
         damaged = [uses for uses in attempts.values() if _is_damaged(ledger, [r for _, r in uses])]
@@ -128,7 +129,8 @@ def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console)
 
 
 def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Console) -> bool:
-    key, is_older = row.run_key, row.model_version != model_of(row).version()
+    key = row.run_key
+    is_older = row.model_version != model_of(row).version()
     spec = (
         as_today(ledger, experiment, row) if is_older else spec_of(ledger, key, [experiment.name])
     )
@@ -146,7 +148,8 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     old = replace(RunContent.of_result(row.summary or {}, row.details, own), head=row.ledger_head)
     new = _content_of(last)
     if is_read_anew:  # release 0.1.0 did not store which results were infinite
-        old, new = replace(old, results=row.summary or {}), replace(new, results=last.metrics)
+        old = replace(old, results=row.summary or {})
+        new = replace(new, results=last.metrics)
     found = compare_contents(old, new, old_is_stored=True)
     agrees = found.is_same(Part.HEAD)
     if not row.summary and found.differing(Part.RESULT):  # its categories, which no head covers
@@ -166,7 +169,8 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
 def _restore(ledger: Ledger, uses: Sequence[Use], console: Console) -> bool:
     """Simulate each result of a damaged attempt, and mend it if all get their stored hashes."""
     experiment, row = max(uses, key=lambda use: (use[1].state in WITH_RESULT, use[1].horizon))
-    key, stored = row.run_key, horizons_in_use(ledger, row.id)
+    key = row.run_key
+    stored = horizons_in_use(ledger, row.id)
     if not stored:
         give_up(ledger, row.id)
         console.print(
@@ -272,7 +276,8 @@ def _has_same_tables(
         return True
     damaged = damaged_tables(folder, row.details)
     for name in names:
-        text, file = f"the table {name} differs", table_file(name, descriptions(row.details))
+        text = f"the table {name} differs"
+        file = table_file(name, descriptions(row.details))
         if file in last.files and name not in damaged:
             columns = differing_columns(StoredFile(folder, file).source(), last.files[file])
             text += f" in {listed(columns) or 'its columns'}"
@@ -290,7 +295,8 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
         TemporaryFolder() as folder,
         delivering(ledger.workspace, Terminal(console).warn) as delivery,
     ):
-        files, sender = RunFiles(folder), (row.attempt, 0)
+        files = RunFiles(folder)
+        sender = (row.attempt, 0)
         for part in parts_of(last):
             files.receive(part, sender)
         kept = files.keep(last, row.attempt, sender)

@@ -61,7 +61,8 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     with opened(folder) as (workspace, ledger):
         experiment, row = find_run(ledger, start)
         spec = as_today(ledger, experiment, row)
-    stored, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
+    stored = spec.resolved().config
+    replicate = Replicate(spec.seed, spec.replicate)
     if not isinstance(stored, ExternalSettings) or not can_debug(stored):
         raise UserError(
             f"--pdb is for your own models in Python. For this run, see: quorumlab logs {row.run_key[:12]}"
@@ -112,7 +113,8 @@ def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSet
 
 
 def _execute(script: str, loaded: LoadedModel, environment: dict[str, str]) -> int:
-    file, cwd = loaded.checkout.own_folder / "run.py", loaded.checkout.cwd
+    file = loaded.checkout.own_folder / "run.py"
+    cwd = loaded.checkout.cwd
     file.write_text(script, "utf-8")
     debugger = shutil.copy(DEBUGGER, file.parent)  # beside it, our inspect.py would hide Python's
     command = [loaded.python or sys.executable, "-X", "faulthandler", debugger, str(file)]

@@ -49,7 +49,8 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
         )
         finished = each_run(ledger, experiment.name, HAS_RESULT)
         example = row if row.has_result else next(finished, row)
-    settings, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
+    settings = spec.resolved().config
+    replicate = Replicate(spec.seed, spec.replicate)
     if not isinstance(settings, ExternalSettings):
         raise UserError(
             f"--script is for models of your own. Run {row.run_key[:12]} is of the model "
@@ -89,7 +90,8 @@ def _is_same(path: Path, file: File) -> bool:
 
 
 def _say_what_has_changed(loaded: LoadedModel, row: RunRow, console: Console) -> None:
-    version, root = loaded.checkout.version, loaded.checkout.project
+    version = loaded.checkout.version
+    root = loaded.checkout.project
     use = Use.of(row.details.get("used", {}))
     used = version.files.keys() if use is None else Contents(version).files_of(use)
     changed = [

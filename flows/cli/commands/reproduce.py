@@ -248,7 +248,8 @@ def _repeated(
         try:
             found = repeat(ledger, experiment, rows, partial(progress.advance, task))
         except UserError as error:
-            version, advice = version_of(ledger.workspace, experiment.first_point), ""
+            version = version_of(ledger.workspace, experiment.first_point)
+            advice = ""
             if version and re.search("ModuleNotFoundError|ImportError|SyntaxError", str(error)):
                 python = version.libraries.get("python", "3")
                 advice = f"It ran in Python {python}. To get that and the recorded libraries, pass --install"

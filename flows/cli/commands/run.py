@@ -122,14 +122,16 @@ def resume_experiment(
         UserError: there is no such experiment, it cannot continue, or an override is refused.
         RunFailed: a run failed or is invalid.
     """
-    keys, terminal = read_keys(overrides), Terminal(console or Console(highlight=False))
+    keys = read_keys(overrides)
+    terminal = Terminal(console or Console(highlight=False))
     if _resumes_a_job(workspace, name, keys, terminal.console):
         return
     with accepting_snapshot(), opened(workspace) as (place, ledger):
         if not snapshot_to_read(place.database) and (sizes := take_back(ledger, name, keys)):
             terminal.note(f"{name} goes back to what it was before its unfinished extension")
             keys = {key: value for key, value in keys.items() if key not in sizes}
-        stored, config = find_experiment(ledger, name), stored_config(workspace, name)
+        stored = find_experiment(ledger, name)
+        config = stored_config(workspace, name)
         is_simulated = _is_simulated(ledger, stored, config)
     warn = terminal.warn
     if change := change_of_data(config):
@@ -141,7 +143,8 @@ def resume_experiment(
         return
     with accepting_snapshot():
         config, points = renewed(*stored_experiment(workspace, name))
-        config, is_unnamed = with_state_of_fit(config), name in generated_names(config, stored.key)
+        is_unnamed = name in generated_names(config, stored.key)
+        config = with_state_of_fit(config)
     if keys:
         config, points = extended(config, points, keys)
         if config.output.command and (more := of_the_study(overrides)):
@@ -186,7 +189,8 @@ def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) 
 
 def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig) -> bool:
     """Return whether results have an experiment's detail and files. Before 0.4.0, it took any."""
-    model, place = Provenance.of(stored_model(config.model)), {"workspace": config.workspace}
+    model = Provenance.of(stored_model(config.model))
+    place = {"workspace": config.workspace}
     points = [experiment.config | point["settings"] | place for point in experiment.points]
     return all(
         row.detail == config.ledger.detail and model.can_reuse(points[row.point], row.details)

@@ -63,9 +63,13 @@ class _Round(Terminal):
         super().__init__(console, explains=not told)
         self.session: Session | None = None
         self.flow_run: str | None = None
-        self.has_answer, self.notes = False, set[str]()
-        self._saves, self._inputs, self._told = saves, inputs, told
-        self.key, self._next_look = "", 0.0
+        self.has_answer = False
+        self.notes = set[str]()
+        self._saves = saves
+        self._inputs = inputs
+        self._told = told
+        self.key = ""
+        self._next_look = 0.0
 
     def note(self, text: str) -> None:
         if text not in self._told:  # such as how the model is called
@@ -92,7 +96,8 @@ class _Round(Terminal):
         self._saves.watch(self._inputs.places)
         self.expect_no_save()
         self._inputs.count_restart([])
-        self.has_answer, self.key = bool(outcome.counts[State.FINISHED]), outcome.key
+        self.has_answer = bool(outcome.counts[State.FINISHED])
+        self.key = outcome.key
         super().compared(outcome)
 
     def expect_no_save(self) -> None:
@@ -105,8 +110,11 @@ class Watch:
     """Runs an experiment, and again after each save."""
 
     def __init__(self, compose: Compose, console: Console) -> None:
-        self._compose, self._console = compose, console
-        self._saves, self._inputs, self._made = Saves(), Inputs(), MadeExperiments()
+        self._compose = compose
+        self._console = console
+        self._saves = Saves()
+        self._inputs = Inputs()
+        self._made = MadeExperiments()
         self._told: set[str] = set()
         self._last: tuple[object, str] | None = None
         """The settings and the key of the last round, if it has finished."""
@@ -177,7 +185,8 @@ class Watch:
         return True
 
     def _launch(self, shown: _Round) -> None:
-        last, self._last = self._last, None
+        last = self._last
+        self._last = None
         with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
             config, points = self._compose()
         if config.executor.submits_job:

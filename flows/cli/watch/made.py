@@ -55,7 +55,8 @@ class MadeExperiments:
 
     def begin_round(self) -> None:
         """Give up the experiments that another command has changed."""
-        self._made, self._began = [made for made in self._made if made.find()], time.time()
+        self._made = [made for made in self._made if made.find()]
+        self._began = time.time()
 
     def add(self, workspace: Path, name: str, flow_run: str | None, *, has_answer: bool) -> None:
         """Note the experiment of this round, unless it was there before and is not ours."""
@@ -67,7 +68,8 @@ class MadeExperiments:
         if known is None and row.created_at < self._began:
             return
         made = known or _Made(workspace, row.created_at)
-        made.updated_at, made.has_answer = row.updated_at, made.has_answer or has_answer
+        made.updated_at = row.updated_at
+        made.has_answer = made.has_answer or has_answer
         made.flow_runs += filter(None, [flow_run])
         made.versions |= frozen_in([row])
         self._made = [*(each for each in self._made if each is not made), made]

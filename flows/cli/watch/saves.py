@@ -18,7 +18,8 @@ from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
 from quorumlab.sim_core.versions.freeze import NO_INPUTS
 from quorumlab.sim_core.versions.written import is_redirected_output
 
-POLL_SECONDS, COST = 0.1, 0.05
+POLL_SECONDS = 0.1
+COST = 0.05
 """The least time between two looks, and the share of the time that they may take."""
 Stamp = tuple[int, int, int]
 
@@ -53,7 +54,8 @@ class Saves:
     def saved(self, ignore: Callable[[Path], bool] = lambda _: False) -> list[Path]:
         """Return the files that were saved or removed. A change that is ignored stays so."""
         listed = dict(self._files(self._listed))
-        present, now = dict(self._files(self._places - self._listed)) | listed, time.time_ns()
+        present = dict(self._files(self._places - self._listed)) | listed
+        now = time.time_ns()
         saved = list(self._stamps.keys() - present)
         for path, found in present.items():
             if path in self._stamps:

@@ -39,7 +39,8 @@ _seen: dict[str, tuple[object, list[object]]] = {}
 
 def difference(source: Source, variables: set[str]) -> str | None:
     """Return the first difference between a module and its file, in words. See `variables_of`."""
-    module, code = source.module, instructions(source.code)
+    module = source.module
+    code = instructions(source.code)
     found = next(_differences(source, source.tree.body, module, variables), None)
     if found:
         return found

@@ -30,7 +30,8 @@ class Source:
     """
 
     def __init__(self, module: ModuleType) -> None:
-        self.module, self.path = module, Path(os.path.normpath(Path(file_of(module)).absolute()))
+        self.module = module
+        self.path = Path(os.path.normpath(Path(file_of(module)).absolute()))
         try:
             with warnings.catch_warnings(action="ignore"):  # the import has shown them
                 self.tree = ast.parse(self.path.read_bytes(), self.path)
@@ -47,7 +48,8 @@ class Source:
 
     def origin_of(self, node: ast.ImportFrom) -> str:
         """Return the full name of the module from which a statement imports."""
-        name, package = "." * node.level + (node.module or ""), self.module.__package__
+        name = "." * node.level + (node.module or "")
+        package = self.module.__package__
         return (
             resolve_name(name, package)
             if package and package.count(".") + 1 >= node.level
@@ -79,7 +81,8 @@ class Source:
 
     def is_cache_trusted(self) -> bool:
         """Return whether Python would import the .pyc file. It compares only seconds and sizes."""
-        cache, status = self.cache(), self.path.stat()
+        cache = self.cache()
+        status = self.path.stat()
         stamp = b"".join(
             (int(n) % 2**32).to_bytes(4, "little") for n in (status.st_mtime, status.st_size)
         )
@@ -124,7 +127,8 @@ def sources_of(home: ModuleType) -> list[Source]:
     Raises:
         ConfigurationError: a file cannot be read or compiled.
     """
-    found, seen = [], {home}
+    found = []
+    seen = {home}
 
     def visit(module: ModuleType) -> None:
         source = Source(module)

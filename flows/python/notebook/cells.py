@@ -81,7 +81,8 @@ class Cells:
 
     def origin_of(self, node: ast.ImportFrom) -> str:
         """Return the full name of the module from which a statement imports."""
-        name, package = "." * node.level + (node.module or ""), self.variables.get("__package__")
+        name = "." * node.level + (node.module or "")
+        package = self.variables.get("__package__")
         return (
             resolve_name(name, package)
             if package and package.count(".") + 1 >= node.level
@@ -143,7 +144,8 @@ class Cells:
         found: dict[int, tuple[str, str]] = {}
         for node in self._statements:
             if isinstance(node, ast.ImportFrom) and (origin := self.origin_of(node)) in sys.modules:
-                members, names = vars(sys.modules[origin]), {each.name for each in node.names}
+                members = vars(sys.modules[origin])
+                names = {each.name for each in node.names}
                 for name in sorted(members if "*" in names else names & members.keys()):
                     found.setdefault(id(members[name]), (origin, name))
         return found
@@ -199,7 +201,8 @@ def is_source_of(node: ast.AST, code: CodeType) -> bool:
     if not isinstance(node, ast.Lambda):
         return False
     body = node.body
-    start, end = (body.lineno, body.col_offset), (body.end_lineno, body.end_col_offset)
+    start = (body.lineno, body.col_offset)
+    end = (body.end_lineno, body.end_col_offset)
     steps = (step for step in dis.get_instructions(code) if step.opname != "RETURN_VALUE")
     positions = (step.positions for step in steps)
     places = (at for at in positions if at and at.end_col_offset)

@@ -10,7 +10,8 @@ import altair as alt
 from quorumlab.flows.python.notebook.kernel import is_in_kernel
 from quorumlab.sim_core.findings.charts.theme import CONFIG, without_row_limit
 
-DESCRIPTION, RENDERER = "Results of a quorumlab experiment", "quorumlab"
+DESCRIPTION = "Results of a quorumlab experiment"
+RENDERER = "quorumlab"
 
 
 def for_caller(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
@@ -19,7 +20,8 @@ def for_caller(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
     if not is_in_kernel():
         return chart
     if alt.renderers.active == "default":
-        usual, options = alt.renderers.get(), alt.renderers.options
+        usual = alt.renderers.get()
+        options = alt.renderers.options
         with alt.renderers.enable("svg"):
             as_picture = alt.renderers.get()
 

@@ -70,7 +70,8 @@ class Definitions(Values):
         """The variables that are random generators. Each run makes its own."""
         self._wanted = deque[tuple[str, str]]()
         """Variables that functions read when they are called, each with its reader."""
-        self._bound, self._unfinished = set[str](), set[int]()
+        self._bound = set[str]()
+        self._unfinished = set[int]()
 
     def finish(self) -> None:
         """Add the variables that the functions so far read."""
@@ -127,7 +128,8 @@ class Definitions(Values):
 
     def _generator(self, value: object, name: str) -> str:
         """Add a new generator. With its present state, all replicates would draw the same numbers."""
-        maker, seed = self.expression(GENERATORS[type(value)]), self.call(random.getrandbits, 32)
+        maker = self.expression(GENERATORS[type(value)])
+        seed = self.call(random.getrandbits, 32)
         self.copied[id(value)] = value
         existing = self.existing(value, f"{maker}(0)")
         self.add(f"{name} = {existing or f'{maker}({seed})'}")
@@ -177,7 +179,8 @@ class Definitions(Values):
         elif isinstance(node, ast.Lambda):
             self._define(name, f"{name} = {ast.unparse(node)}")
         else:
-            node.name, node.decorator_list = name, []
+            node.name = name
+            node.decorator_list = []
             self._define(name, ast.unparse(node))
         self.named(function, name)
         copy = getattr(self.draft.module, name)
@@ -186,7 +189,8 @@ class Definitions(Values):
         return name
 
     def _add_closure(self, name: str, function: FunctionType, node: FunctionNode) -> None:
-        enclosed, maker = enclosed_by(function), self.draft.new_name(f"make_{name.lstrip('_')}")
+        enclosed = enclosed_by(function)
+        maker = self.draft.new_name(f"make_{name.lstrip('_')}")
         if any(isinstance(n, ast.Nonlocal) and enclosed.keys() & n.names for n in ast.walk(node)):
             raise CannotCarry(f"{function.__name__} changes a nonlocal variable", IN_THE_MODEL)
         if isinstance(node, ast.Lambda):
@@ -199,7 +203,8 @@ class Definitions(Values):
         self.add(f"{name} = {maker}({', '.join(map(self.expression, enclosed.values()))})")
 
     def _class(self, kind: Any) -> str:
-        node, name = self.cells.class_node(kind), self._name_for(kind, kind.__name__)
+        node = self.cells.class_node(kind)
+        name = self._name_for(kind, kind.__name__)
         if isinstance(node, ast.Call):
             self._define(name, f"{name} = {ast.unparse(node)}")
         else:
@@ -245,7 +250,8 @@ class Definitions(Values):
             keyword.value = self._node(default)
 
     def _set_defaults(self, node: FunctionNode, function: FunctionType) -> None:
-        keywords, arguments = function.__kwdefaults__ or {}, node.args
+        keywords = function.__kwdefaults__ or {}
+        arguments = node.args
         arguments.defaults = list(map(self._node, function.__defaults__ or ()))
         arguments.kw_defaults = [
             self._node(keywords[each.arg]) if each.arg in keywords else None
@@ -267,7 +273,8 @@ class Definitions(Values):
             self.add(f"{name}.__name__ = {original.__name__!r}")
         if isinstance(original, type):
             _expect_alike(name, original.__mro__, copy.__mro__)
-        ours, theirs = members_of(copy), members_of(original)
+        ours = members_of(copy)
+        theirs = members_of(original)
         for key in sorted(ours.keys() - theirs.keys()):
             self.add(f"del {name}.{key}")
         for key, member in theirs.items():

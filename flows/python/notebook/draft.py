@@ -26,7 +26,8 @@ class Draft:
 
     def __init__(self, path: Path, taken: Collection[str], *, has_lazy_annotations: bool) -> None:
         """The module will be written to `path`. New names avoid those that are `taken`."""
-        self.path, self.module = path, ModuleType(NAME)
+        self.path = path
+        self.module = ModuleType(NAME)
         self.module.__file__ = str(path)
         self.head: list[str] = []
         """The first statements, which no later import may pass."""
@@ -35,7 +36,9 @@ class Draft:
         """The modules that the draft imports, also inside its functions."""
         self.first_line = LAZY_ANNOTATIONS if has_lazy_annotations else ""
         self.statements: list[str] = []
-        self._taken, self._counts, self._size = set(taken), dict[str, int](), 0
+        self._taken = set(taken)
+        self._counts = dict[str, int]()
+        self._size = 0
 
     def new_name(self, word: str) -> str:
         """Return a private name that is still free."""
@@ -58,7 +61,8 @@ class Draft:
     def add_to_head(self, texts: list[str]) -> None:
         """Move all statements so far to the head, and add some that are not executed here."""
         self.head += [*self.imports, *self.statements, *texts]
-        self.imports, self.statements = [], []
+        self.imports = []
+        self.statements = []
 
     def add(self, text: str, provide: Callable[[str], bool] = lambda _: False) -> None:
         """Add a statement. If it lacks a name, `provide` adds that first, and says whether it could.

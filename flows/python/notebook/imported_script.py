@@ -485,7 +485,8 @@ class ImportedScript:
     @staticmethod
     def _reached(names: set[str], statements: dict[str, list[ast.stmt]]) -> set[str]:
         """Return some names with all that their statements read, directly or not."""
-        found, pending = set(names), list(names)
+        found = set(names)
+        pending = list(names)
         while pending:
             for node in statements.get(pending.pop(), ()):
                 pending += _reads(node) - found

@@ -146,7 +146,9 @@ def model_file(
     Raises:
         ConfigurationError: something that they need cannot be carried.
     """
-    state, cells, shared = random.getstate(), Cells.of(model), dict[int, object]()
+    state = random.getstate()
+    cells = Cells.of(model)
+    shared = dict[int, object]()
     path = path_of_file(title, cells, model)
     drafted = partial(_drafted, cells, path, model, choices, shared)
     try:
@@ -167,7 +169,8 @@ def model_file(
     finally:
         random.setstate(state)  # the draft has seeded generators from it
         gc.collect()  # until then, its classes are among those of their bases
-    draft, own = writer.draft, _own(writer.draft.modules)
+    draft = writer.draft
+    own = _own(writer.draft.modules)
     expect_no_secret([*draft.head, *draft.statements])
     left = left_state(cells, model, cells.blocks) if model else LeftState([], [])
     assigned = set_up.changed_names if set_up else set()
@@ -219,7 +222,8 @@ def _drafted(
     """Return what has written a draft, the name of the model in it, and the `lookups`."""
     is_lazy = cells.variables.get("annotations") is __future__.annotations
     draft = Draft(path, cells.variables, has_lazy_annotations=is_lazy)
-    writer, lookups = Definitions(cells, draft, shared, parts), {}
+    writer = Definitions(cells, draft, shared, parts)
+    lookups = {}
     if set_up is not None:
         set_up.write(writer)
     with refusing(f"model={path.stem.removesuffix(OF_CELLS)}"):
@@ -228,7 +232,8 @@ def _drafted(
         with refusing(f"the intervention {label}"):
             own = writer.expression(function)
             if not own.isidentifier():
-                code, own = own, draft.new_name(label if label.isidentifier() else "policy")
+                code = own
+                own = draft.new_name(label if label.isidentifier() else "policy")
                 writer.add(f"{own} = {code}")
         lookups[f"{POLICIES} {label}"] = f"{path}:{own}"
     for parameter, values in choices.items():

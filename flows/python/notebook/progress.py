@@ -23,22 +23,31 @@ from quorumlab.tasks.session import Session
 
 CELL_ENDED = "post_run_cell"
 UPDATE_SECONDS = 0.5
-WIDTH, TABLE_LINES, MAX_STATEMENTS = 100, 14, 2
+WIDTH = 100
+TABLE_LINES = 14
+MAX_STATEMENTS = 2
 
 
 class NotebookProgress(Terminal):
     """Shows a bar, and then the answer. All that a terminal would show is behind a click."""
 
     def __init__(self) -> None:
-        self._events, publish = running_shell().events, running_shell().display_pub.publish
+        self._events = running_shell().events
+        publish = running_shell().display_pub.publish
         self._publish = partial(publish, transient={"display_id": uuid4().hex})
         self._printed = io.StringIO()
         super().__init__(_plain_console(self._printed))
-        self._template, self._thread = template("progress"), threading.current_thread()
-        self._name, self._state, self._table, self._failure = "", "preparing", "", ""
-        self._edits, self._warnings = list[str](), list[str]()
+        self._template = template("progress")
+        self._thread = threading.current_thread()
+        self._name = ""
+        self._state = "preparing"
+        self._table = ""
+        self._failure = ""
+        self._edits = list[str]()
+        self._warnings = list[str]()
         self._found: Findings | None = None
-        self._is_over, self._next_update = False, 0.0
+        self._is_over = False
+        self._next_update = 0.0
         self._publish(self._content())
 
     @property
@@ -83,13 +92,15 @@ class NotebookProgress(Terminal):
     def compared(self, outcome: Outcome) -> None:
         """Show the first findings in place of the provisional means."""
         super().compared(outcome)
-        self._found, self._table = outcome.conclusion, ""
+        self._found = outcome.conclusion
+        self._table = ""
         self._update()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show how the experiment has ended."""
         super().finished(outcome, session)
-        counts, self._is_over = outcome.counts, True
+        counts = outcome.counts
+        self._is_over = True
         self._state = (
             f"{counts['finished']:,} of {counts['planned']:,} runs finished "
             f"({counts['reused']:,} reused) in {outcome.wall_seconds:.0f} s"
@@ -102,10 +113,8 @@ class NotebookProgress(Terminal):
     def close(self) -> None:
         """Show the last state, also after an error or an interruption."""
         if not self._is_over:
-            self._state, self._is_over = (
-                f"stopped after {self._n_ended:,} of {self._n_runs:,} runs",
-                True,
-            )
+            self._state = f"stopped after {self._n_ended:,} of {self._n_runs:,} runs"
+            self._is_over = True
         self._update()
 
     def give_way_to(self, results: object) -> None:

@@ -95,7 +95,8 @@ class SetUp:
         if not targets:
             return [ast.unparse(node)]
         container = self._container_in(node)
-        texts, filled = [], container and ast.unparse(container)
+        texts = []
+        filled = container and ast.unparse(container)
         for target in map(ast.unparse, targets):
             try:
                 value = eval(target, self.cells.variables)  # noqa: S307 - a look-up, from the caller's own script
@@ -146,7 +147,8 @@ class SetUp:
 
         It is not if one was imported between two assignments, or was reloaded.
         """
-        text, kinds = ast.unparse(target), ""
+        text = ast.unparse(target)
+        kinds = ""
         for node in self.cells.executed:
             if isinstance(node, ast.Expr) and "reload(" in ast.unparse(node):
                 return False
@@ -237,7 +239,8 @@ class SetUp:
                     package = alias.name.partition(".")[0]
                     found[alias.asname or package] = alias.name if alias.asname else package
             elif isinstance(node, ast.ImportFrom):
-                origin, names = self.cells.origin_of(node), node.names
+                origin = self.cells.origin_of(node)
+                names = node.names
                 if names[0].name == "*":
                     members = vars(sys.modules[origin]) if origin in sys.modules else {}
                     known = self.cells.variables

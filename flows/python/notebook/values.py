@@ -70,7 +70,9 @@ class Values(ABC):
         self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
     ) -> None:
         """`shared` are the containers that are reached twice, by id. If it grows, write again."""
-        self.cells, self.draft, self._shared = cells, draft, shared
+        self.cells = cells
+        self.draft = draft
+        self._shared = shared
         self.names: dict[int, tuple[str, object]] = {}
         """The name of each object that has one, by id. The object is kept, so its id stays taken."""
         self.copied: dict[int, object] = {}
@@ -210,7 +212,8 @@ class Values(ABC):
 
     def _compressed(self, content: bytes) -> bytes:
         """Compress in parts, to give up early on data that is far too large."""
-        compressor, found = zlib.compressobj(), bytearray()
+        compressor = zlib.compressobj()
+        found = bytearray()
         for start in range(0, len(content), CHUNK_BYTES):
             found += compressor.compress(content[start : start + CHUNK_BYTES])
             self.draft.expect_room(len(found) * 4 // 3)  # as base64
@@ -235,7 +238,8 @@ class Values(ABC):
                     place = f"{system}.path.dirname({place})"
             self._root_names[root] = self.draft.new_name("folder")
             self.add(f"{self._root_names[root]} = {place}")
-        name, rest = self._root_names[root], text.removeprefix(str(root))
+        name = self._root_names[root]
+        rest = text.removeprefix(str(root))
         return f"({name} + {rest!r})" if rest else name
 
     def _listed(self, values: Iterable[object]) -> str:

@@ -102,7 +102,8 @@ def _imported(
     if choices:
         file = model_file(_title_of(model), None, choices, passed, module)
         files.enter_context(file.in_place())
-        way.lookups, way.warnings = file.lookups, _warnings_of(file)
+        way.lookups = file.lookups
+        way.warnings = _warnings_of(file)
         _beside_copies(way, file, place)
     way.warnings += [text for text in map(str, lost) if text not in way.warnings]
     return way

@@ -87,7 +87,8 @@ class Programs:
     def _labelled(self, case: Case) -> Case:
         """Add scale and overrides to the names, so that only like is compared with like."""
         size = [] if self.scale == 1 else [f"x{self.scale:g}"]
-        name, reference = " ".join([case.name, *size, *self.overrides]), case.reference
+        name = " ".join([case.name, *size, *self.overrides])
+        reference = case.reference
         if reference is not None:
             reference = replace(reference, name=" ".join([reference.name, *size]))
         return replace(case, name=name, reference=reference)
@@ -150,7 +151,8 @@ class Programs:
 
     def _calibrations(self) -> list[Case]:
         """Compare a calibration with as many plain replicates, and with a tenth of its runs."""
-        n, settings = max(200, scaled(10_000, self.scale)), (NO_ISOLATION, *self.overrides)
+        n = max(200, scaled(10_000, self.scale))
+        settings = (NO_ISOLATION, *self.overrides)
         plain = partial(run_shape, Shape("queue", "speed", (1.2,), n), *settings)
         once, tenfold = (partial(run_calibration, runs, *settings) for runs in (n, 10 * n))
         references = [
@@ -182,7 +184,8 @@ def per_further_run(samples: dict[int, Reading]) -> Reading:
     >>> per_further_run({100: Reading(9, 300, 5.0), 1100: Reading(20, 310, 7.0)}).value
     2.0
     """
-    few, many = min(samples), max(samples)
+    few = min(samples)
+    many = max(samples)
     if few == many:
         raise UserError("--scale is too small to measure two sizes. Raise it")
     seconds = (samples[many].driver_seconds or 0.0) - (samples[few].driver_seconds or 0.0)

@@ -8,10 +8,13 @@ from mesa.discrete_space import CellAgent, OrthogonalMooreGrid
 def outbreak(beta: float = 0.3, seed: int = 0) -> dict[str, int]:
     """A chain-binomial epidemic in 20 towns."""
     rng = np.random.default_rng(seed)
-    well, ill, peak = np.full(20, 5000), np.full(20, 5), 0
+    well = np.full(20, 5000)
+    ill = np.full(20, 5)
+    peak = 0
     for _ in range(300):
         new = rng.binomial(well, 1 - np.exp(-beta * (0.9 * ill + 0.1 * ill.mean()) / 5000))
-        well, ill = well - new, ill + new - rng.binomial(ill, 0.1)
+        well = well - new
+        ill = ill + new - rng.binomial(ill, 0.1)
         peak = max(peak, int(ill.sum()))
     return {"peak": peak, "cases": int(100_000 - well.sum())}
 
@@ -19,7 +22,8 @@ def outbreak(beta: float = 0.3, seed: int = 0) -> dict[str, int]:
 class Resident(CellAgent):  # type: ignore[misc]
     """Moves while too few neighbours are of its group."""
 
-    group, is_happy = 0, False
+    group = 0
+    is_happy = False
 
     def look(self) -> None:
         """Count the neighbours."""
@@ -39,11 +43,13 @@ class Town(Model):  # type: ignore[misc]
         self, homophily: float = 0.4, density: float = 0.8, seed: int | None = None
     ) -> None:
         super().__init__(rng=seed)
-        self.homophily, self.grid = homophily, OrthogonalMooreGrid((15, 15), random=self.random)
+        self.grid = OrthogonalMooreGrid((15, 15), random=self.random)
+        self.homophily = homophily
         for cell in self.grid.all_cells:
             if self.random.random() < density:
                 resident = Resident(self)
-                resident.cell, resident.group = cell, self.random.randrange(2)
+                resident.cell = cell
+                resident.group = self.random.randrange(2)
         reporters = {
             "happy": "happy",
             "pct_happy": lambda town: 100 * town.happy / len(town.agents),

@@ -50,7 +50,8 @@ def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str
 
 def new_report(results: Sequence[dict[str, Any]]) -> dict[str, Any]:
     """Return a report of these results, with the time and the machine."""
-    at, machine = datetime.now(UTC).isoformat(timespec="seconds"), describe_environment()
+    at = datetime.now(UTC).isoformat(timespec="seconds")
+    machine = describe_environment()
     return {"at": at, "commit": machine.pop("git_commit"), "machine": machine, "results": results}
 
 
@@ -86,5 +87,6 @@ def statistics(samples: Sequence[Reading]) -> dict[str, Any]:
     described = table["value"].describe([0.5, 0.95, 0.99]).rename(FIGURES)
     figures = {str(name): None if pd.isna(x) else x for name, x in described.to_dict().items()}
     used = {name: float(table[name].median()) for name in PROGRAM_FIGURES if table[name].count()}
-    peak, values = float(table["peak_rss_mb"].max()), table["value"].tolist()
+    peak = float(table["peak_rss_mb"].max())
+    values = table["value"].tolist()
     return figures | used | {"n": len(values), "peak_rss_mb": peak, "samples": values}

@@ -36,7 +36,8 @@ def _jobs(replicates: int, nodes: int, flows: int, steps: int) -> list[Job]:
 
 def draw(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
     """Return the milliseconds that NumPy alone takes to draw the normals of a replicate."""
-    rng, out = np.random.default_rng(1), np.empty(nodes * flows * FEATURES, dtype=np.float32)
+    rng = np.random.default_rng(1)
+    out = np.empty(nodes * flows * FEATURES, dtype=np.float32)
     draws = (rng.standard_normal(out=out, dtype=np.float32) for _ in range(replicates * steps))
     return 1e3 * seconds_of(deque, draws, 0) / replicates / per
 

@@ -57,7 +57,8 @@ def read_baseline(path: Path, names: Collection[str]) -> dict[str, Any]:
 
 def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
     """Return the newest report that includes any of these cases."""
-    names, files = {case.name for case in cases}, (workspace / FOLDER).glob("*.json")
+    names = {case.name for case in cases}
+    files = (workspace / FOLDER).glob("*.json")
     return next((f for f in sorted(files, reverse=True) if names & cases_of(read_report(f))), None)
 
 

@@ -51,7 +51,8 @@ class Usage:
 @contextmanager
 def watching(process: psutil.Process) -> Iterator[Usage]:
     """Follow a process until the block or the process ends."""
-    usage, is_over = Usage(), Event()
+    usage = Usage()
+    is_over = Event()
 
     def look() -> None:
         with suppress(psutil.NoSuchProcess), process.oneshot():

@@ -6,7 +6,9 @@ from random import Random
 
 def queue(speed: float = 1.2, seed: int = 0, arrivals: float = 1.0) -> dict[str, float]:
     """Mean wait of 2,000 customers at one server: about a millisecond."""
-    rng, wait, total = Random(seed), 0.0, 0.0  # noqa: S311
+    rng = Random(seed)  # noqa: S311
+    wait = 0.0
+    total = 0.0
     for _ in range(2000):
         wait = max(0.0, wait + rng.expovariate(speed) - rng.expovariate(arrivals))
         total += wait
@@ -25,7 +27,9 @@ class Towns:
     """An epidemic in ten towns of 100 people: ten metrics a step."""
 
     def __init__(self, rate: float = 0.3, seed: int = 0) -> None:
-        self.rng, self.rate, self.ill = Random(seed), rate, [10] * 10  # noqa: S311
+        self.rng = Random(seed)  # noqa: S311
+        self.rate = rate
+        self.ill = [10] * 10
 
     def step(self) -> None:
         """Infect and cure people in each town."""

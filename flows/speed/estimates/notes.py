@@ -35,7 +35,8 @@ def notes_on(trial: TriedRun, settings: ModelSettings) -> list[Note]:
 def _rehearsed(model: Rehearsing, trial: TriedRun, settings: ModelSettings) -> Sequence[Note]:
     seconds = trial.seconds
     if model.rehearses_every_step:
-        settings, seconds = trial.spec.config, seconds * trial.share
+        settings = trial.spec.config
+        seconds = seconds * trial.share
     deadline = time.monotonic() + MAX_SECONDS
 
     def check_time(_: int) -> None:

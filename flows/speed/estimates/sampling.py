@@ -20,7 +20,9 @@ MAX_SECONDS = 30.0
 """A run without steps is given up when the trials have taken this long."""
 NEGLIGIBLE_SECONDS = 5.0
 """If all runs together take less, start-up dominates and rough times are enough."""
-BATCHED_POINTS, BATCH_RUNS, BATCH_SECONDS = 4, 25, 0.5
+BATCHED_POINTS = 4
+BATCH_RUNS = 25
+BATCH_SECONDS = 0.5
 """Limits on trying runs again in a batch, as workers execute them."""
 
 

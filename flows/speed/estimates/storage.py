@@ -45,12 +45,15 @@ def measure_storage(trials: Mapping[int, TriedRun]) -> dict[int, Stored]:
 
 
 def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
-    before, checkpoints_before = _ledger_bytes(ledger), _checkpoint_bytes(ledger)
-    n_copies, grown = 0, 0
+    before = _ledger_bytes(ledger)
+    checkpoints_before = _checkpoint_bytes(ledger)
+    n_copies = 0
+    grown = 0
     while grown < enough_bytes:
         more = max(1, n_copies)
         _store(ledger, trial, more)
-        n_copies, grown = n_copies + more, _ledger_bytes(ledger) - before
+        n_copies = n_copies + more
+        grown = _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
     files = sum(len(content) for segment in trial.segments for content in segment.files.values())
     outputs = [each for s in trial.segments if s.outputs for each in s.outputs.entries]
@@ -62,7 +65,8 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
 def _store(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
     """Register, claim and commit copies of a trial's run under new keys."""
     specs = [replace(trial.spec, run_key=secrets.token_hex(32)) for _ in range(n_copies)]
-    name, now = secrets.token_hex(8), time.time()
+    name = secrets.token_hex(8)
+    now = time.time()
     experiment = Experiment(
         name=name,
         key=name,

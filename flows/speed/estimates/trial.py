@@ -53,7 +53,8 @@ class _TimeIsOver(Exception):
     """Ends a trial early, with the time of the whole run. If `n_steps` is 0, that is a lower bound."""
 
     def __init__(self, seconds: float, n_steps: int) -> None:
-        self.seconds, self.n_steps = seconds, n_steps
+        self.seconds = seconds
+        self.n_steps = n_steps
 
 
 class _Observer:
@@ -62,10 +63,13 @@ class _Observer:
     def __init__(
         self, spec: RunSpec, deadline: float = math.inf, stepping_seconds: float = math.inf
     ) -> None:
-        self._model, self._steps = spec.model, spec.steps
-        self._most_seconds, self._stepping_seconds = deadline - time.monotonic(), stepping_seconds
+        self._model = spec.model
+        self._steps = spec.steps
+        self._most_seconds = deadline - time.monotonic()
+        self._stepping_seconds = stepping_seconds
         self.stopwatch = Stopwatch()
-        self.n_values, self.model_mb = 0, 0.0
+        self.n_values = 0
+        self.model_mb = 0.0
         self._first: tuple[float, int] | None = None
         """When steps were first reported, and how many. What came before is not repeated by later steps."""
 
@@ -95,7 +99,8 @@ class _Observer:
     def _check_time(self, n_done: int) -> None:
         if n_done >= self._steps:
             return
-        now, spent = self.stopwatch.seconds(), self.seconds()  # compiling is not extrapolated
+        now = self.stopwatch.seconds()
+        spent = self.seconds()  # compiling is not extrapolated
         if self._first is None and n_done > 0:
             self._first = now, n_done
         since, n_before = self._first or (now, n_done)
@@ -124,12 +129,14 @@ def try_run(spec: RunSpec, deadline: float) -> TriedRun:
     try:
         return _whole_run(spec, _Observer(spec, deadline, STEPPING_SECONDS))
     except _TimeIsOver as over:
-        seconds, n_steps = over.seconds, over.n_steps
+        seconds = over.seconds
+        n_steps = over.n_steps
     if n_steps == 0:
         return TriedRun(spec, (), seconds)
     short = _shortened(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
     warm_up(short)  # a model's process ends with a run that is stopped
-    trial, share = _whole_run(short, _Observer(short)), short.steps / spec.steps
+    trial = _whole_run(short, _Observer(short))
+    share = short.steps / spec.steps
     return replace(trial, seconds=seconds, share=share, n_values=trial.n_values / share)
 
 
@@ -148,7 +155,8 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
 
 
 def _whole_run(spec: RunSpec, observer: _Observer) -> TriedRun:
-    segments, part_bytes = [], Counter[int]()
+    segments = []
+    part_bytes = Counter[int]()
     for item in chain.from_iterable(map(in_parts, _simulate([spec], observer))):
         if isinstance(item, Segment):
             segments.append(item)

@@ -128,7 +128,8 @@ def _mean(metric: str, found: Interval, unit: str) -> Claim:
         return Claim(f"{metric} has no value")
     if found.n == 1:
         return Claim(f"{metric} is {in_words(found)} in its only {unit}, which gives no interval")
-    low, high = found.range_low, found.range_high
+    low = found.range_low
+    high = found.range_high
     if low is not None and high is not None and low != high:
         mean, ends = mean_and_range(found.mean, low, high, found.half_width)
         return Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}")
@@ -139,7 +140,8 @@ def _mean(metric: str, found: Interval, unit: str) -> Claim:
 
 def _of_one_point(report: Report) -> Iterator[Statement]:
     for metric, found in report.means.items():
-        column, unit = report.outcomes[metric], "measurement" if metric in report.batched else "run"
+        column = report.outcomes[metric]
+        unit = "measurement" if metric in report.batched else "run"
         when = "" if report.is_at_last_step else column.when
         claim = _mean(as_subject(column.words) + when, found, unit)
         yield stated(claim, column.reading_cautions(report.baseline))
@@ -208,7 +210,8 @@ def _without_finding(
     n = sum(c.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(c.caution) for c in rest)
     if n:
         counted += f"; {n} with a caution, which the report gives"
-    baseline, scope = rest[0].baseline, _scope(rest, is_part=is_part)
+    baseline = rest[0].baseline
+    scope = _scope(rest, is_part=is_part)
     which = "other" if len(rest) < len(comparisons) else "all"
     return [
         *lines,

@@ -139,11 +139,14 @@ def could_be_turned(evidence: Evidence) -> bool:
     They could if they are many, or if the claim falls when they get the most extreme values seen.
     Pairs in which neither run has a value favour neither point.
     """
-    part, margin = evidence.sample, evidence.margin
-    own, other = part.all_values, part.all_baseline
+    part = evidence.sample
+    margin = evidence.margin
+    own = part.all_values
+    other = part.all_baseline
     if part.is_paired:
         is_alike = (np.isnan(own) & np.isnan(other)) | (np.isinf(own) & (own == other))
-        own, other = own[~is_alike], other[~is_alike]
+        own = own[~is_alike]
+        other = other[~is_alike]
     both = np.concatenate([own, other])
     if np.isfinite(both).all():
         return False
@@ -173,7 +176,8 @@ def unseen_outcome(n: int, alpha: float) -> str:
 
 def against_pairs(evidence: Evidence) -> Caution | None:
     """Return a caution if the means of all runs are in the other order than those of the pairs."""
-    means, difference = evidence.sample.stored_means, evidence.found.difference
+    means = evidence.sample.stored_means
+    difference = evidence.found.difference
     if means is None or not difference or (means[0] - means[1]) * difference >= 0:
         return None
     own, other = apart(means)
@@ -224,7 +228,8 @@ def are_timed_apart(
     """
     common = own.keys() & other.keys() if is_paired else None
     first, second = (Counter(side[key] for key in common or side) for side in (own, other))
-    n, m = first.total(), second.total()
+    n = first.total()
+    m = second.total()
     unmatched = sum(max(0, first[command] * m - second[command] * n) for command in first)
     return unmatched > FEW_TIMED_APART * n * m
 

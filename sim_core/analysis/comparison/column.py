@@ -152,11 +152,13 @@ class Column:
         Small counts do so by chance. So the difference must far exceed their spread, or hold for
         several different values.
         """
-        own, other = pairs.values, pairs.baseline
+        own = pairs.values
+        other = pairs.baseline
         if self.is_binary or self.is_measured or not pairs.is_paired or len(own) < RUNS_FOR_A_FACT:
             return False
         scale = scale_of(own, other)
-        apart, spread = own / scale - other / scale, np.ptp(other / scale)
+        apart = own / scale - other / scale
+        spread = np.ptp(other / scale)
         if np.ptp(apart) > ROUNDING or min(abs(apart[0]), spread) <= ROUNDING:
             return False
         return bool(abs(apart[0]) > 2 * spread) or len(np.unique(other)) >= RUNS_FOR_A_FACT

@@ -143,7 +143,8 @@ class Comparison:
                 own, other = (
                     percent(x or 0.0) for x in (self.found.mean, self.found.baseline_mean)
                 )
-                low, high = self.found.ci_low, self.found.ci_high
+                low = self.found.ci_low
+                high = self.found.ci_high
                 is_clear = low is not None and high is not None and low * high > 0
                 unclear = f"for {self._subject}{self.when}, {self.point} does not differ clearly"
                 lead = self.lead if is_clear else unclear
@@ -182,10 +183,8 @@ class Comparison:
         return self.spread.chance_higher if is_higher else self.spread.chance_lower
 
     def _over_draws(self, spread: Spread) -> tuple[str, str]:
-        difference, ties = (
-            self.found.difference or 0.0,
-            1 - spread.chance_lower - spread.chance_higher,
-        )
+        difference = self.found.difference or 0.0
+        ties = 1 - spread.chance_lower - spread.chance_higher
         chance = "every draw" if self.chance == 1 else f"{percent(self.chance or 0.0)} of draws"
         chance += f", and equal in {percent(ties)}" if ties > 0.005 else ""
         scale, unit = (100, " percentage points") if self.meaning.is_share else (1, "")
@@ -240,7 +239,8 @@ class Comparison:
         return f", in their {self.found.n:,} {pairs}"
 
     def _predicate(self) -> str:
-        found, p = self.found, probability(self.p_adjusted)
+        found = self.found
+        p = probability(self.p_adjusted)
         units = f"{found.n} pairs" if found.is_paired else "values"
         if self.verdict == Verdict.UNDEFINED:
             return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
@@ -323,7 +323,8 @@ class Comparison:
 
 def by_p_value(comparison: Comparison) -> tuple[float, float]:
     """Return a key that sorts comparisons by their p-values: facts first, the untested last."""
-    p, adjusted = comparison.found.p, comparison.p_adjusted
+    p = comparison.found.p
+    adjusted = comparison.p_adjusted
     if comparison.is_fact:
         return 0.0, 0.0
     if comparison.chance is not None:

@@ -102,7 +102,8 @@ def difference_of(
         is_binary = are_events(values) and are_events(baseline)
     # After scaling, no square overflows, and one tolerance for rounding suits values of any size.
     scale = 1.0 if is_binary else scale_of(values, baseline)
-    values, baseline = values / scale, baseline / scale
+    values = values / scale
+    baseline = baseline / scale
     found = _estimates(values, baseline, is_paired=is_paired)
     if found.sd is not None and is_binary:
         found = _exact(found, values, baseline, alpha)
@@ -135,11 +136,10 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
 
         return float(stats.fisher_exact(_counts(values, others), alternative="greater").pvalue)
     scale = scale_of(values, others)
-    values, others = values / scale, others / scale
-    lead, parts = (
-        values.mean() - others.mean(),
-        [values - others] if is_paired else [values, others],
-    )
+    values = values / scale
+    others = others / scale
+    lead = values.mean() - others.mean()
+    parts = [values - others] if is_paired else [values, others]
     variances = [part.var(ddof=1) / len(part) for part in parts]
     variance = sum(variances)
     if variance <= ROUNDING**2:
@@ -150,7 +150,8 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
 
 def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     found = _means(values, baseline, is_paired=is_paired)
-    n, m = len(values), len(baseline)
+    n = len(values)
+    m = len(baseline)
     if min(n, m) < 2:
         return found
     if is_paired:
@@ -213,10 +214,12 @@ def holm_with_priority(
         if p is not None and place is not None
         for weight in [min(1.0, EQUAL_OUTCOMES / (place + 1))]
     ]
-    left, least = sum(weight for _, weight, _ in main), 0.0
+    left = sum(weight for _, weight, _ in main)
+    least = 0.0
     for ratio, weight, index in sorted(main):
         least = max(least, ratio * max(left, weight))
-        adjusted[index], left = min(1.0, least), left - weight
+        adjusted[index] = min(1.0, least)
+        left = left - weight
     return adjusted
 
 
@@ -237,7 +240,8 @@ def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     difference = None if mean is None or other is None else mean - other
     if is_paired and difference is not None:
         difference = float((values - baseline).mean())
-    n, n_baseline = len(values), len(baseline)
+    n = len(values)
+    n_baseline = len(baseline)
     return Difference(SignificanceTest.NONE, is_paired, n, n_baseline, mean, other, difference)
 
 
@@ -259,7 +263,8 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
         half = degrees / 2
         factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
         effect = factor * found.difference / found.sd
-    low, high = float(low), float(high)
+    low = float(low)
+    high = float(high)
     return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
 
 
@@ -271,7 +276,8 @@ def _paired(values: Values, baseline: Values) -> tuple[float, float, float]:
 
 def _welch(values: Values, baseline: Values) -> tuple[float, float, float]:
     """Return what `_paired` does, for independent samples whose variances may differ."""
-    one, other = _variance_of_mean(values), _variance_of_mean(baseline)
+    one = _variance_of_mean(values)
+    other = _variance_of_mean(baseline)
     freedom = (one + other) ** 2 / (one**2 / (len(values) - 1) + other**2 / (len(baseline) - 1))
     return values.mean() - baseline.mean(), math.sqrt(one + other), freedom
 
@@ -288,29 +294,33 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
     """
     from scipy.special import bdtr  # the import of scipy.stats would delay the answer by a second
 
-    n, m = found.n, found.n_baseline
+    n = found.n
+    m = found.n_baseline
     if found.is_paired:
-        method, k, j = (
-            SignificanceTest.MCNEMAR,
-            int((values > baseline).sum()),
-            int((values < baseline).sum()),
-        )
+        method = SignificanceTest.MCNEMAR
+        k = int((values > baseline).sum())
+        j = int((values < baseline).sum())
         p = min(1.0, 2 * float(bdtr(min(k, j), k + j, 0.5))) if k + j else 1.0
     else:
         from scipy import stats
 
-        method, k, j = SignificanceTest.FISHER, int(values.sum()), int(baseline.sum())
+        method = SignificanceTest.FISHER
+        k = int(values.sum())
+        j = int(baseline.sum())
         p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
-    (low, high), (other_low, other_high) = share_interval(k, n, alpha), share_interval(j, m, alpha)
+    (low, high) = share_interval(k, n, alpha)
+    (other_low, other_high) = share_interval(j, m, alpha)
 
     def distance(end: float, other_end: float) -> float:
-        a, b = abs(end - k / n), abs(other_end - j / m)
+        a = abs(end - k / n)
+        b = abs(other_end - j / m)
         # A pair that one side wins is lost to the other, so paired shares are opposed.
         odds = end * other_end / max((1 - end) * (1 - other_end), ROUNDING)
         correlation = -math.sqrt(min(odds, 1)) if found.is_paired else 0.0
         return math.sqrt(a**2 + b**2 - 2 * correlation * a * b)
 
-    below, above = distance(low, other_high), distance(high, other_low)
+    below = distance(low, other_high)
+    above = distance(high, other_low)
     centre = k / n - j / m
     return replace(found, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
 

@@ -34,7 +34,8 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     every = [end for own in ends.values() for end in own.values()]
     if not all(ends.values()) or min(every) == max(every) or every.count(max(every)) < 2:
         return None
-    step, full = min(every), max(every)
+    step = min(every)
+    full = max(every)
     lengths = Evidence.of(_as_points(ends), last.labels, LENGTH_LEVEL, is_binary=False).found
     if not lengths.difference or (lengths.p or 0.0) >= LENGTH_LEVEL:
         return None

@@ -71,10 +71,12 @@ class Effect:
             if self.is_shown:
                 return Claim(f"{names} interact ({p}): the effect of one depends on the other")
             return Claim(f"{names} have no clear interaction", aside=p)
-        means, joint = list(self.means), ", "
+        means = list(self.means)
+        joint = ", "
         if len(means) > MAX_LEVELS_SHOWN:
             means.sort(key=lambda pair: pair[1])
-            means, joint = [means[0], means[-1]], " to "
+            means = [means[0], means[-1]]
+            joint = " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
         course = joint.join(f"{text} at {level}" for (level, _), text in texts)
         predicate = "matters" if self.is_shown else "has no clear effect on average"
@@ -88,7 +90,8 @@ class Effect:
 
 def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, ...]:
     """Return the effects, or none unless the points are a full grid without missing values."""
-    points, alpha = list(column.points.values()), column.alpha
+    points = list(column.points.values())
+    alpha = column.alpha
     shape = [len(factor.levels) for factor in factors]
     if len(factors) < 2 or math.prod(shape) != len(points) or len(points) > MAX_POINTS:
         return ()
@@ -113,7 +116,8 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
     tests = [
         _test(_projection(shape, term), samples, is_paired=not is_independent) for term in terms
     ]
-    effects, timing = [], column.timing_cautions(*column.points)
+    effects = []
+    timing = column.timing_cautions(*column.points)
     for term, (size, p), adjusted in zip(terms, tests, holm([p for _, p in tests]), strict=True):
         first = factors[term[0]]
         course = np.moveaxis(means.reshape(shape), term[0], 0).reshape(shape[term[0]], -1).mean(1)
@@ -122,7 +126,8 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
         names = tuple(factors[index].name for index in term)
         caution = None
         if is_shown and p is not None and not column.is_binary:
-            effect, name = _projection(shape, term) @ means, " and ".join(names)
+            effect = _projection(shape, term) @ means
+            name = " and ".join(names)
             caution = tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
             caution = ONLY_IF_EXACT if column.are_copies else SEED_WITHOUT_EFFECT
@@ -139,7 +144,8 @@ def tail_caution(
     """Return a caution if the runs on one side of an effect have a long tail towards the other."""
     from scipy.special import ndtri
 
-    runs, centre = list(zip(effect, samples, strict=True)), np.mean(np.concatenate(samples))
+    runs = list(zip(effect, samples, strict=True))
+    centre = np.mean(np.concatenate(samples))
     sides = {
         side: [values - values.mean() + centre + own for own, values in runs if sign * own > 0]
         for side, sign in (("high", 1), ("low", -1))
@@ -150,7 +156,8 @@ def tail_caution(
     room = (high.mean() - low.mean()) * (1 - ndtri(alpha / 2) / ndtri(max(p, 1e-300) / 2))
     lowest = min(values.min() for values in samples)
     if lowest >= 0:  # moving the runs must not hide that they have a floor
-        high, low = np.maximum(high, 0), np.maximum(low, 0)
+        high = np.maximum(high, 0)
+        low = np.maximum(low, 0)
     tails = Tails({"high": high, "low": low})
     least = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
     if tails.against("low", "high", 1, least) or tails.against("high", "low", -1, least):
@@ -182,7 +189,8 @@ def _test(
         noise = np.cov(projection @ np.array(samples)) / sizes[0]
     else:
         noise = projection * np.array([values.var(ddof=1) for values in samples]) / sizes
-    size, total = float(np.abs(effect).max()), float(np.trace(noise))
+    size = float(np.abs(effect).max())
+    total = float(np.trace(noise))
     if total <= ROUNDING**2:
         return size, None
     upper = total**2 / np.sum(noise * noise.T)

@@ -87,7 +87,8 @@ class Question:
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
         """Return the question in an experiment's settings."""
-        settings, design = config.comparison, config.design
+        settings = config.comparison
+        design = config.design
         return cls(
             baseline=settings.baseline,
             metrics=settings.metrics,

@@ -7,7 +7,8 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.analysis.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
 
-MAX_NAMED, MAX_NAMED_CHARACTERS = 4, 70
+MAX_NAMED = 4
+MAX_NAMED_CHARACTERS = 70
 
 
 def signed(value: float, half: float | None) -> str:
@@ -61,7 +62,8 @@ def distinct(values: Sequence[float]) -> list[str]:
     (['0.5', '941'], ['100.04', '100.31'])
     """
     finite = [value for value in values if math.isfinite(value)] or [0.0]
-    size, span = max(map(abs, finite)), max(finite) - min(finite)
+    size = max(map(abs, finite))
+    span = max(finite) - min(finite)
     if not 1e-12 * size < span < size / 20:
         return [plain(value + 0.0 if abs(value) > 1e-12 * size else 0.0) for value in values]
     if span >= SMALLEST_PLAIN and size < LARGEST_PLAIN:
@@ -76,7 +78,8 @@ def number_format(values: Sequence[float]) -> str:
     (',.0f', ',.3f', ',.2f')
     """
     finite = [value for value in values if math.isfinite(value)] or [0.0]
-    size, span = max(map(abs, finite)), max(finite) - min(finite)
+    size = max(map(abs, finite))
+    span = max(finite) - min(finite)
     if span <= 1e-12 * size:
         return ".6g"
     if span < 1e-4 or size >= 1e9:

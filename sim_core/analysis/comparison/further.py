@@ -12,7 +12,9 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
 
-MAX_CURVES, MAX_SPANS, MAX_INPUTS = 3, 3, 3
+MAX_CURVES = 3
+MAX_SPANS = 3
+MAX_INPUTS = 3
 NOTABLE = 0.05
 """An input is named from this share on."""
 MUCH = 0.2

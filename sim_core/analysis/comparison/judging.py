@@ -69,7 +69,9 @@ def judged(
     column: Column, evidence: Evidence, p: float | None, family: Family, question: Question
 ) -> Comparison:
     """Return the verdict with its cautions. `p` is adjusted for the tests of `family`."""
-    found, part, meaning = evidence.found, evidence.sample, column.meaning
+    found = evidence.found
+    part = evidence.sample
+    meaning = column.meaning
     least = smallest_effect_of(column, evidence, question)
     is_shifted = column.is_shifted(part)
     is_fact = is_shifted or column.are_facts(*evidence.labels)
@@ -90,7 +92,8 @@ def judged(
         cautions.append(ONLY_IF_EXACT)
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
-    plan = settling = None
+    plan = None
+    settling = None
     if verdict == Verdict.TOO_FEW:
         plan = needed(found, least, question.alpha, family.n_main)
         settling = to_settle(found, least, question.alpha, family.n_main)

@@ -50,7 +50,8 @@ from quorumlab.sim_core.metrics.meanings import Direction
 
 FEWEST_FOR_A_VERDICT = 6
 """Fewer draws all agree too often by luck."""
-MAX_INFLUENCES, MAX_NAMED = 60, 3
+MAX_INFLUENCES = 60
+MAX_NAMED = 3
 
 
 @dataclass(frozen=True)
@@ -70,14 +71,16 @@ class Draws:
 
     def __init__(self, records: Sequence[RunRecord]) -> None:
         """`records` are all runs, with each seed of a draw."""
-        self._records, self._has_seeds = records, has_several_seeds(records)
+        self._records = records
+        self._has_seeds = has_several_seeds(records)
         self._drawn = {(r.seed, r.draw or 0): r.drawn or {} for r in records}
         self._draw_of = {r.pairing: r.draw for r in records} if self._has_seeds else {}
         self._inputs: dict[tuple[Key, ...], Inputs] = {}
 
     def comparison(self, column: Column, evidence: Evidence, least: float | None) -> Comparison:
         """Return the comparison of two points that have the same draws."""
-        part, alpha = evidence.sample, column.alpha
+        part = evidence.sample
+        alpha = column.alpha
         spread = spread_of(part.values, part.baseline, alpha)
         sources = self._sources(column.metric, evidence.labels)
         if sources:
@@ -172,7 +175,8 @@ def complete_draws(columns: Sequence[Column], labels: Sequence[str]) -> tuple[li
 def _verdict(
     spread: Spread, difference: float, n: int, least: float | None, column: Column
 ) -> Verdict:
-    lower, higher = spread.chance_lower, spread.chance_higher
+    lower = spread.chance_lower
+    higher = spread.chance_higher
     if not lower + higher:
         return Verdict.EQUAL
     agreeing = higher if difference > 0 else lower
@@ -190,13 +194,16 @@ def ranking_over_draws(column: Column) -> Ranking | None:
     if len(labels) < 2 or not keys:
         return None
     scores = column.sign * values[0]
-    chances, is_best = chances_of_best(scores), are_best(scores)
+    chances = chances_of_best(scores)
+    is_best = are_best(scores)
     is_alone = is_best.sum(axis=0) == 1
     order = np.argsort([-mean_of(row) for row in scores], kind="stable").tolist()
     standings = []
     for index in order:
-        label, gaps = labels[index], values[0, index] - values[0, order[0]]
-        is_leader, finite = index == order[0], column.finite[label]
+        label = labels[index]
+        gaps = values[0, index] - values[0, order[0]]
+        is_leader = index == order[0]
+        finite = column.finite[label]
         low, high = (None, None) if is_leader else central_range(gaps, column.alpha)
         can_be_best = (
             is_leader or not gaps.any() or (is_best[index] & is_alone).mean() >= column.alpha

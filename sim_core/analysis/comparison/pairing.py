@@ -60,7 +60,9 @@ class RunValues(Mapping[Key, float | None]):
 
     def __init__(self, places: Mapping[Key, int], array: Values, is_lost: Flags) -> None:
         """`array` has NaN for a lost run, too."""
-        self.places, self.array, self.is_lost = places, array, is_lost
+        self.places = places
+        self.array = array
+        self.is_lost = is_lost
 
     @classmethod
     def of(cls, values: Mapping[Key, float]) -> RunValues:
@@ -159,7 +161,8 @@ def sample(runs: RunValues, baseline: RunValues) -> Observations:
     The module's docstring gives the rule.
     """
     common = _common(runs, baseline)
-    pairs, n_common = _sample(runs, baseline, common), common.shape[1]
+    pairs = _sample(runs, baseline, common)
+    n_common = common.shape[1]
     if not n_common or len(pairs.values) in (0, max(len(runs), len(baseline))):
         return pairs
     every = _sample(runs, baseline, common[:, :0])
@@ -200,10 +203,14 @@ def _common(runs: RunValues, baseline: RunValues) -> Pairs:
 
 
 def _sample(runs: RunValues, baseline: RunValues, common: Pairs) -> Observations:
-    own, other, is_paired = runs.array, baseline.array, bool(common.size)
+    own = runs.array
+    other = baseline.array
+    is_paired = bool(common.size)
     if is_paired and not common.shape[1] == len(own) == len(other):
-        own, other = own[common[0]], other[common[1]]
-    has_own, has_other = np.isfinite(own), np.isfinite(other)
+        own = own[common[0]]
+        other = other[common[1]]
+    has_own = np.isfinite(own)
+    has_other = np.isfinite(other)
     if is_paired:
         has_own = has_other = has_own & has_other
         is_lost = runs.is_lost[common[0]] | baseline.is_lost[common[1]]

@@ -51,7 +51,8 @@ def metrics_of(records: Sequence[RunRecord], question: Question) -> tuple[list[s
     Raises:
         UserError: a metric is unknown.
     """
-    known, meanings = metric_names(records), meanings_of(records)
+    known = metric_names(records)
+    meanings = meanings_of(records)
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race and known else [])
     expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
@@ -68,11 +69,10 @@ def columns_of(
     """Yield a column for each metric, with the runs of the points that have these labels."""
     if not metrics:
         return
-    meanings, differ = meanings_of(records), replicates_differ(records)
-    asked, raced = (
-        directed(question.metrics),
-        directed([question.race.metric] if question.race else []),
-    )
+    meanings = meanings_of(records)
+    differ = replicates_differ(records)
+    asked = directed(question.metrics)
+    raced = directed([question.race.metric] if question.race else [])
     # Results that differ for one seed, such as timings, do not show that the seed has an effect.
     has_chance = differ and all(r.details.get("reproducible") is not False for r in records)
     is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
@@ -92,7 +92,8 @@ def columns_of(
         meaning = meanings.of(metric)
         better = asked.get(metric) or raced.get(metric) or priced.get(metric)
         meaning = meaning._replace(better=better or meaning.better)
-        units, measured = per_measurement(records, metric), is_measured(records, metric)
+        units = per_measurement(records, metric)
+        measured = is_measured(records, metric)
         shared = shared_measurements(records, metric)
         points = (
             ended.values(metric) if units is records else values_by_point(units, labels, metric)

@@ -187,10 +187,13 @@ def rank_points(
     selected = _of_race(field, order, race) if race else None
     best, claim = selected or _of_subset(field, order)
     order = [best[0], *(label for label in order if label != best[0])]
-    possible, standings = set(best), []
+    possible = set(best)
+    standings = []
     for label in order:
-        evidence, values = column.evidence(label, order[0]), column.finite[label]
-        found, n_missing = evidence.found, len(column.points[label]) - len(values)
+        evidence = column.evidence(label, order[0])
+        values = column.finite[label]
+        found = evidence.found
+        n_missing = len(column.points[label]) - len(values)
         ends = (found.ci_low, found.ci_high) if label != order[0] else (None, None)
         standings.append(
             Standing(
@@ -222,7 +225,8 @@ class _Field:
     """The competing points. `sign` is 1 if higher is better, and -1 if lower is."""
 
     def __init__(self, column: Column, decided: Decided) -> None:
-        self.column, self.decided = column, decided
+        self.column = column
+        self.decided = decided
         self.sign = column.sign
         values = column.values
         # A hopeless point has an infinitely bad value. An unknown point has an infinite value or
@@ -245,14 +249,17 @@ class _Field:
         A point with fewer replicates gains nothing from lucky seeds: it is measured against the
         point with the most, as a verdict would compare them.
         """
-        points, finite = self.column.points, self.column.finite
+        points = self.column.points
+        finite = self.column.finite
         reference = max(finite, key=lambda x: (len(finite[x]), self.sign * mean_of(finite[x])))
 
         def place(label: str) -> tuple[bool, bool, float]:
             part = sample(points[label], points[reference])
-            own, other = part.values, part.baseline
+            own = part.values
+            other = part.baseline
             if not len(own):
-                own, other = finite[label], finite[reference]
+                own = finite[label]
+                other = finite[reference]
             gap = self.sign * (mean_of(other) - mean_of(own))
             return label in self.hopeless, label in self.unknown, gap
 
@@ -292,7 +299,8 @@ class _Field:
 
 def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
     """Return the points that cannot be ruled out, and the end of the sentence about them."""
-    column, leaders = field.column, order[: max(MIN_POINTS, MAX_TESTS // len(order))]
+    column = field.column
+    leaders = order[: max(MIN_POINTS, MAX_TESTS // len(order))]
     best = [x for place, x in enumerate(order) if not next(field.rivals(x, leaders[:place]), None)]
     best = best or list(order)  # runs on other seeds can beat each other in a circle
     # A point that is only beaten by way of another stays, if its verdict against the winner is open.

@@ -81,7 +81,8 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     """
     baseline = current_label(question.baseline or labels[0], labels)
     expect_known("point", [baseline], labels)
-    runs, records = records, per_draw(records)
+    runs = records
+    records = per_draw(records)
     draws = Draws(runs) if question.over_draws and all(run.drawn for run in runs) else None
     asked, added = metrics_of(records, question)
     columns = list(columns_of(records, labels, question, [*asked, *added]))
@@ -157,7 +158,8 @@ def compare_pairs(
     A comparison whose pairs are all equal could never be significant. It stays out of the family,
     so that it weakens no other test (Tarone 1990).
     """
-    records, needed_metrics = per_draw(runs), {metric for *_, metric in places}
+    records = per_draw(runs)
+    needed_metrics = {metric for *_, metric in places}
     metrics = [name for name in directed(question.metrics) if name in needed_metrics]
     labels = list(dict.fromkeys(record.label for record in records))
     columns = {c.metric: c for c in columns_of(records, labels, question, metrics)}
@@ -192,7 +194,8 @@ def _sweep(
     layout = layout_of(points, is_sampled=question.is_sampled)
     if layout is None:
         return None
-    meanings, (metrics, added) = meanings_of(records), metrics_of(records, question)
+    meanings = meanings_of(records)
+    (metrics, added) = metrics_of(records, question)
     if question.leaves_outcomes_open:
         metrics += [*meanings.beyond_limit(metric_names(records)), *added]
         metrics += [outcome.name for outcome in meanings.outcomes]
@@ -261,7 +264,8 @@ def _ranking(
     column: Column, comparisons: Sequence[Comparison], factors: Sequence[Factor], question: Question
 ) -> Ranking | None:
     """Return the ranking in one metric. It takes over the verdicts, so that the two agree."""
-    better, race = column.meaning.better, question.race
+    better = column.meaning.better
+    race = question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
         race = None
     if column.batch_sizes:  # a selection takes each replicate for a measurement

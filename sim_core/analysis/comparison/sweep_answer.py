@@ -34,8 +34,11 @@ from quorumlab.sim_core.analysis.comparison.sweeps import sentences
 from quorumlab.sim_core.analysis.comparison.sweeps.effect import FEW_SEEDS, Response, Sweep
 
 BRACKETS = "Brackets give means, by default at the lowest and highest value of a factor."
-MAX_RESPONSES, ROOM = 8, 900
-"""The most outcomes that get a sentence, and the number of characters after which no further one does."""
+# The most outcomes that get a sentence, and the number of characters after which no further one
+# does.
+MAX_RESPONSES = 8
+ROOM = 900
+
 ROOM_FOR_DETAILS = 400
 """After so many characters, sentences are brief."""
 
@@ -50,23 +53,27 @@ def answer_of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) 
     # "At the last step" goes into the heading, unless some outcomes are about the whole run.
     is_mixed = any(each.column.is_derived for each in (*sweep.shown, *found))
     told: list[Response] = []
-    is_ranked = has_groups = False
+    is_ranked = False
+    has_groups = False
     for response in found:
         is_full = len(told) >= MAX_RESPONSES or sum(len(each.text) for each in statements) > ROOM
         # If only one outcome is left, it gets its sentence in place of a line that names it.
         if is_full and response is not found[-1]:
             break
         told.append(response)
-        ranking, when = rankings.get(response.metric), response.column.when if is_mixed else ""
+        ranking = rankings.get(response.metric)
+        when = response.column.when if is_mixed else ""
         if response.has_sentence:
             is_brief = sum(len(each.text) for each in statements) > ROOM_FOR_DETAILS
             words = sentences.on_response(sweep, response, when, is_brief=is_brief)
             statements.append(of_response(sweep, response, words, ranking if is_ranked else None))
         if response.groups and not (has_groups and response.shown):
-            text, has_groups = sentences.on_groups(sweep, response), True
+            text = sentences.on_groups(sweep, response)
+            has_groups = True
             statements.append(Statement(text, lead=response.column.words))
         if ranking and not is_ranked:
-            statements, is_ranked = [*statements, of_ranking(ranking)], True
+            statements = [*statements, of_ranking(ranking)]
+            is_ranked = True
     untold = [each for each in sweep.responses if all(each is not other for other in told)]
     statements += map(Statement, sentences.on_the_rest(sweep, untold))
     statements += map(Statement, sentences.on_lone_points(sweep))
@@ -103,7 +110,8 @@ def of_response(
         cautions.insert(0, Caution(undefined))
     claim = Claim(words)
     if ranking is not None:
-        leader, n_more = ranking.standings[0].label, len(ranking.best) - 1
+        leader = ranking.standings[0].label
+        n_more = len(ranking.best) - 1
         others = ""
         if n_more > 1:
             others = f", or one of {n_more:,} others"
@@ -116,7 +124,8 @@ def of_response(
 
 def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
     first = sweep.lead
-    column, sizes = first.column, sorted(map(len, first.column.finite.values()))
+    column = first.column
+    sizes = sorted(map(len, first.column.finite.values()))
     yield from sentences.on_fit(first)
     layout = sweep.layout
     if layout.is_grid and not layout.is_complete:

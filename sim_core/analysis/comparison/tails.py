@@ -33,25 +33,33 @@ from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of, un
 
 FALSE_ALARMS = 0.02
 """Chance that normal values look long-tailed at any of the points."""
-SKEW_LEVEL, UNEQUAL_SPREAD = 0.1, 2.0
-"""A more lenient one-sided level for a point that scatters this much more than the other."""
+# A more lenient one-sided level for a point that scatters this much more than the other.
+SKEW_LEVEL = 0.1
+UNEQUAL_SPREAD = 2.0
+
 SKEWED = 0.5
 WIDE_SPREAD = 0.6
 """Positive values whose standard deviation exceeds this share of their mean cannot be normal."""
 REACH = 3.0
 """A tail is taken to reach this many times as far as it was seen to."""
-ALIKE, SHARED = 0.8, 0.5
+ALIKE = 0.8
+SHARED = 0.5
 STRANGE = 3.0
 """A tail at another point counts if it is this many times as long as the point's own."""
 GAP = 0.6
 """Values are in two groups if this share of their range is empty."""
 CONVINCING_PAIRS = 30
 """This many pairs need no caution if none of them disagrees."""
-MOSTLY, OFTEN = 0.85, 0.1
-"""Shares of runs that are 0: at one point, and at its rival."""
+# Shares of runs that are 0: at one point, and at its rival.
+MOSTLY = 0.85
+OFTEN = 0.1
+
 LARGER = 10.0
 """An outcome that no run has shown is taken to be at most this many times the largest one seen."""
-MIN_FOR_SHAPE, MIN_FOR_SKEW, MAX_FOR_SHAPE, MAX_OTHERS = 4, 8, 5_000, 5
+MIN_FOR_SHAPE = 4
+MIN_FOR_SKEW = 8
+MAX_FOR_SHAPE = 5_000
+MAX_OTHERS = 5
 OVERTURN = "could overturn this"
 
 
@@ -74,7 +82,8 @@ class Tails:
         self._scale = scale_of(*points.values()) if points else 1.0
         self._points = {label: values / self._scale for label, values in points.items()}
         self._is_never_negative = all(values.min() >= 0 for values in points.values())
-        self._tail, self._is_odd = cache(self._new_tail), cache(self._is_not_normal)
+        self._tail = cache(self._new_tail)
+        self._is_odd = cache(self._is_not_normal)
         self._longest = cache(self._find_longest)
 
     def caution(self, evidence: Evidence) -> Caution | None:
@@ -96,8 +105,10 @@ class Tails:
         """Name a point that is nearly always 0, if its rival shows that other values come by chance."""
         least = evidence.room / unseen_share(evidence.n, evidence.alpha) / self._scale
         for label, other in (evidence.labels, evidence.labels[::-1]):
-            own, theirs = self._points[label], self._points[other]
-            n_zero, largest = np.count_nonzero(theirs == 0), np.abs(theirs).max()
+            own = self._points[label]
+            theirs = self._points[other]
+            n_zero = np.count_nonzero(theirs == 0)
+            largest = np.abs(theirs).max()
             is_seldom = np.mean(own == 0) >= MOSTLY and abs(own.mean()) < abs(theirs.mean())
             is_often = n_zero >= max(2, OFTEN * len(theirs))
             if evidence.margin is None and is_seldom and is_often and least < LARGER * largest:
@@ -212,5 +223,6 @@ def _all_pairs_agree(evidence: Evidence) -> bool:
     part = evidence.sample
     if not part.is_paired or evidence.n < CONVINCING_PAIRS:
         return False
-    above, below = (part.values > part.baseline).any(), (part.values < part.baseline).any()
+    above = (part.values > part.baseline).any()
+    below = (part.values < part.baseline).any()
     return not (above and below) if evidence.margin is None else not (above or below)

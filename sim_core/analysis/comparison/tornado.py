@@ -73,7 +73,8 @@ def tornados(
         swings = []
         for place, key in enumerate(keys):
             own = [k for k in range(n) if k == 0 or rows[k][place] != rows[0][place]]
-            low, high = min(own, key=values.__getitem__), max(own, key=values.__getitem__)
+            low = min(own, key=values.__getitem__)
+            high = max(own, key=values.__getitem__)
             swings.append(
                 Swing(key, values[low], rows[low][place], values[high], rows[high][place])
             )

@@ -25,7 +25,9 @@ from quorumlab.sim_core.analysis.uncertainty.frontier import (
     usual_prices,
 )
 
-MAX_DOMINATED, MAX_STEPS, MAX_TIED = 2, 4, 3
+MAX_DOMINATED = 2
+MAX_STEPS = 4
+MAX_TIED = 3
 NO_ENDS = (-math.inf, math.inf)
 
 
@@ -188,7 +190,8 @@ def tradeoff_of(
         found = replace(found, intervals=intervals, alpha=cost.alpha)
     if prices is None or not keys:
         return found
-    costs, gains = signs[0] * values[0], signs[1] * values[1]
+    costs = signs[0] * values[0]
+    gains = signs[1] * values[1]
     grid = np.array(sorted(prices), np.float64) if prices else usual_prices(options, costs, gains)
     chances, information = by_price(costs, gains, grid)
     by_label = dict(zip(labels, chances, strict=True))
@@ -222,7 +225,8 @@ def _certainty(
         signs = np.array([[column.sign] for column in columns])
         share = float((signs * (draws[winner] - draws[label]) >= 0).all(axis=0).mean())
         return f". That is so in {percent(share)} of draws"
-    differing, undecided = 0, []
+    differing = 0
+    undecided = []
     for column in columns:
         found = column.evidence(winner, label).found
         differing += bool(found.difference)

@@ -72,7 +72,8 @@ def by_price(costs: Values, gains: Values, prices: Values) -> tuple[Values, Valu
 
     `costs` and `gains` are `[points, draws]`. The best point has the highest price x gain - cost.
     """
-    chances, values = [], []
+    chances = []
+    values = []
     for price in prices:
         benefit = price * gains - costs
         chances.append(chances_of_best(benefit))
@@ -98,8 +99,11 @@ def price_interval(
     errors = sum(np.cov(each / scales) / each.shape[1] for each in samples)
     (of_cost, shared), (_, of_gain) = np.asarray(errors) * stdtrit(n - 1, 1 - alpha / 2) ** 2
     # The prices p at which cost - p x gain could be 0 are those with a p² - 2 b p + c <= 0.
-    a, b, c = gain**2 - of_gain, cost * gain - shared, cost**2 - of_cost
-    root, unit = math.sqrt(max(b**2 - a * c, 0.0)), float(scales[0, 0] / scales[1, 0])
+    a = gain**2 - of_gain
+    b = cost * gain - shared
+    c = cost**2 - of_cost
+    root = math.sqrt(max(b**2 - a * c, 0.0))
+    unit = float(scales[0, 0] / scales[1, 0])
     if a > 0:
         return float((b - root) / a) * unit, float((b + root) / a) * unit
     return (float(c / (b + root)) * unit if c > 0 and b + root > 0 else -math.inf), math.inf

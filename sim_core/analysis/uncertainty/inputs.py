@@ -17,7 +17,9 @@ from quorumlab.sim_core.config.factors import CENTRAL, Distribution, Factor, val
 from quorumlab.sim_core.text.messages import listed
 
 FEWEST_DRAWS = 20
-DRAWS_PER_KNOT, MAX_KNOTS, MAX_LEVELS = 50, 6, 8
+DRAWS_PER_KNOT = 50
+MAX_KNOTS = 6
+MAX_LEVELS = 8
 
 
 class Influence(NamedTuple):
@@ -55,14 +57,13 @@ class Inputs:
         """Return the share of the variance that each input explains by itself."""
         if is_constant(values):
             return {}
-        centred, n = values / scale_of(values), len(values)
+        centred = values / scale_of(values)
+        n = len(values)
         centred = centred - centred.mean()
         found = {}
         for key, basis in self._bases.items():
-            explained, k = (
-                float(((basis.T @ centred) ** 2).sum() / (centred**2).sum()),
-                basis.shape[1],
-            )
+            explained = float(((basis.T @ centred) ** 2).sum() / (centred**2).sum())
+            k = basis.shape[1]
             # This is the adjusted R², since k columns would fit some of the variance by luck alone.
             found[key] = max(0.0, 1 - (1 - explained) * (n - 1) / max(n - k, 1))
         return _largest_first(found)

@@ -64,7 +64,8 @@ def spread_of(values: Values, baseline: Values, alpha: float) -> Spread:
     >>> spread_of(np.array([1.0, 2.0, 5.0, 4.0]), np.full(4, 4.0), 0.5)[:4]
     (-2.25, 0.25, 0.5, 0.25)
     """
-    gaps, rounding = values - baseline, ROUNDING * np.maximum(np.abs(values), np.abs(baseline))
+    gaps = values - baseline
+    rounding = ROUNDING * np.maximum(np.abs(values), np.abs(baseline))
     shares = float((gaps < -rounding).mean()), float((gaps > rounding).mean())
     return Spread(*central_range(gaps, alpha), *shares)
 
@@ -109,9 +110,11 @@ def percentile_of(
     """
     from scipy.special import bdtr
 
-    ordered, n = np.sort(values), len(values)
+    ordered = np.sort(values)
+    n = len(values)
     below = bdtr(np.arange(n), n, level / 100)  # the chance that at most k values lie below it
-    lows, highs = ordered[below <= alpha / 2], ordered[below >= 1 - alpha / 2]
+    lows = ordered[below <= alpha / 2]
+    highs = ordered[below >= 1 - alpha / 2]
     ends = (float(lows[-1]) if len(lows) else None), (float(highs[0]) if len(highs) else None)
     place = level / 100 * (n - 1)
     near = ordered[[math.floor(place), math.ceil(place)]]

@@ -22,13 +22,17 @@ def simultaneous_band(gaps: Values, alpha: float = 0.05) -> tuple[Values, Values
     """
     from scipy.special import stdtrit
 
-    scale, n = scale_of(gaps), len(gaps)
-    mean, sd = (gaps / scale).mean(axis=0), (gaps / scale).std(axis=0, ddof=1)
+    scale = scale_of(gaps)
+    n = len(gaps)
+    mean = (gaps / scale).mean(axis=0)
+    sd = (gaps / scale).std(axis=0, ddof=1)
     varies = sd > ROUNDING
     if not varies.any():
         return mean * scale, np.zeros_like(mean)
     rest = ((gaps / scale - mean)[:, varies] / sd[varies])[:MAX_RESAMPLED]
-    rest, m, rng = rest - rest.mean(axis=0), len(rest), np.random.default_rng(0)
+    rest = rest - rest.mean(axis=0)
+    m = len(rest)
+    rng = np.random.default_rng(0)
     signs = rng.choice([-1.0, 1.0], (RESAMPLES, m))
     counts = rng.multinomial(m, np.full(m, 1 / m), RESAMPLES).astype(np.float64)
     by_signs = _largest_t(signs @ rest / m, (rest**2).mean(axis=0), m, alpha)

@@ -16,12 +16,17 @@ from quorumlab.sim_core.analysis.table_metrics import groups_in, is_number, last
 from quorumlab.sim_core.findings.charts.theme import PALETTE, Colours, drawable
 from quorumlab.sim_core.findings.prose import span_of
 
-MAX_POINTS, MAX_RUNS, MAX_AGENTS, MAX_VARIABLES = 12, 20, 100_000, 8
-"""The limits on runs and agents hold for each point."""
+# The limits on runs and agents hold for each point.
+MAX_POINTS = 12
+MAX_RUNS = 20
+MAX_AGENTS = 100_000
+MAX_VARIABLES = 8
+
 LEVELS = {"lowest": 5, "low": 25, "median": 50, "high": 75, "highest": 95}
 SHARES = [*PALETTE[2:], *PALETTE[:2]]
 """The colours of the shares. The palette's first colours come last, since they stand for points."""
-ROW, WIDTH = 24, 220
+ROW = 24
+WIDTH = 220
 
 
 def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt.TopLevelMixin]:

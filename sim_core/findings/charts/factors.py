@@ -17,7 +17,9 @@ from quorumlab.sim_core.findings.charts.points import evenly
 from quorumlab.sim_core.findings.charts.view_parts import colours_of, texts_of
 from quorumlab.sim_core.findings.charts.views import Views
 
-MAX_METRICS, MAX_CURVES, MAX_LEVELS = 4, 8, 24
+MAX_METRICS = 4
+MAX_CURVES = 8
+MAX_LEVELS = 24
 MAX_COURSES = 10
 
 
@@ -80,14 +82,14 @@ def line_through(sweep: Sweep, preferred: str = "") -> Line:
 
     Factors whose names begin with `preferred` come first.
     """
-    layout, first = sweep.layout, sweep.lead
-    axes, finite = sweep.axes(first), first.column.finite
+    layout = sweep.layout
+    first = sweep.lead
+    axes = sweep.axes(first)
+    finite = first.column.finite
     axis = next((k for k in axes if layout.factors[k].name.startswith(preferred)), axes[0])
-    factor, codes, groups = (
-        layout.factors[axis],
-        layout.codes[:, axis],
-        group_codes(layout.codes, [axis]),
-    )
+    factor = layout.factors[axis]
+    codes = layout.codes[:, axis]
+    groups = group_codes(layout.codes, [axis])
     lines: dict[int, dict[str, int]] = {}
     for cell in (cell for cell in codes.argsort().tolist() if layout.labels[cell] in finite):
         lines.setdefault(groups[cell], {})[layout.labels[cell]] = cell
@@ -96,9 +98,11 @@ def line_through(sweep: Sweep, preferred: str = "") -> Line:
         means = [mean_of(finite[label]) for label in line]
         return max(means) - min(means)
 
-    cells, texts = max(lines.values(), key=change), texts_of(factor)
+    cells = max(lines.values(), key=change)
+    texts = texts_of(factor)
     names = {label: texts[codes[cells[label]]] for label in evenly([*cells], MAX_COURSES)}
-    colours, cell = colours_of(factor, [*names.values()], "value"), min(cells.values())
+    colours = colours_of(factor, [*names.values()], "value")
+    cell = min(cells.values())
     others = ", ".join(
         f"{f.name} {f.text(f.values[cell])}" for f in layout.factors if f is not factor
     )

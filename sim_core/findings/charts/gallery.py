@@ -50,7 +50,8 @@ from quorumlab.sim_core.system.machine.operating_system import allowed_processor
 from quorumlab.sim_core.text.escaping import for_file
 
 MAX_X_VALUES = 300
-WIDTH, HEIGHT = 400, 220
+WIDTH = 400
+HEIGHT = 220
 MAX_METRICS = 4
 MAX_CURVES = 8
 INTERVENTION = "intervention"
@@ -228,7 +229,8 @@ def _of_points(
     yield "Results", {"intervals": intervals(finished, shown, colours)}
     yield from further
     if report:
-        differences, every = {}, (*report.comparisons, *report.of_expressions)
+        differences = {}
+        every = (*report.comparisons, *report.of_expressions)
         for metric in compared:
             chart = effects([c for c in every if c.metric == metric], colours)
             if chart is not None:
@@ -244,7 +246,8 @@ def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> It
             charts["chance_by_price"] = chances_by_price(found, meanings, colours)
         yield "Trade-off", charts
     if report.uncertainty is not None:
-        influences, charts = report.uncertainty.influences, {}
+        influences = report.uncertainty.influences
+        charts = {}
         for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
             own = [each for each in influences if each.metric == metric]
             charts[f"inputs_{metric}"] = shares_of_variance(own, colours)
@@ -317,11 +320,9 @@ def step_curves(
     across = alt.X("step:Q", title=time.unit).scale(nice=False, zero=False).axis(grid=False)
     few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
     if isinstance(colours, Line):
-        means["value"], styles, few = (
-            means["label"].map(colours.names),
-            colours.styles,
-            colours.note,
-        )
+        means["value"] = means["label"].map(colours.names)
+        styles = colours.styles
+        few = colours.note
     else:
         styles = colours.series("label:N", labels)
     base = alt.Chart(means.assign(step=time.at(means["step"]))).encode(across, **styles)

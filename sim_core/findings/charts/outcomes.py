@@ -29,7 +29,8 @@ from quorumlab.sim_core.findings.charts.views import MAX_DOTS, View, Views
 from quorumlab.sim_core.metrics.outcomes import Statistic
 from quorumlab.sim_core.text.escaping import printable
 
-SIZE, SMALL_SIZE = (240, 180), (170, 130)
+SIZE = (240, 180)
+SMALL_SIZE = (170, 130)
 MAX_MAPS = 9
 """Heat maps cannot share a panel, so the entries of dictionaries may need more than six."""
 MAX_LEVEL_LABELS = 24
@@ -49,7 +50,8 @@ SECOND_TITLES = {
 
 def outcomes_chart(views: Views, sweep: Sweep) -> alt.TopLevelMixin:
     """Return a panel for each of the outcomes that a sweep shows."""
-    axes, factors = sweep.axes(*sweep.responses), sweep.layout.factors
+    axes = sweep.axes(*sweep.responses)
+    factors = sweep.layout.factors
     view = views.usual(sweep.lead.metric, axes)
     rows = [
         axis
@@ -101,11 +103,13 @@ def _note(views: Views, view: View, sweep: Sweep) -> str:
 def _panel(views: Views, view: View, responses: Sequence[Response], letter: str) -> Any:
     """Return the chart of one panel."""
     first = responses[0]
-    table, changes = views.table(first.metric, MAX_DOTS), Spec()
+    table = views.table(first.metric, MAX_DOTS)
+    changes = Spec()
     if len(responses) > 1:
         table, changes = _of_entries(views, view, responses)
     if first.column.is_last_step and not first.column.is_derived:
-        unit, parts = first.column.meaning.unit, views.parts_of(first.metric)
+        unit = first.column.meaning.unit
+        parts = views.parts_of(first.metric)
         changes["axis"] = f"value at the last step ({unit})" if unit else "value at the last step"
         if changes.get("scale", parts["scale"]) == LOGARITHMS:
             changes["axis"] += LOG_SCALE

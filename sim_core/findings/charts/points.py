@@ -75,7 +75,8 @@ def intervals(
 ) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
     every = list(dict.fromkeys(run.label for run in runs))
-    labels, meanings = every, meanings_of(runs)
+    labels = every
+    meanings = meanings_of(runs)
     if colours.are_alike or meanings.outcomes:  # the answer names the constants
         metrics = [m for m in metrics if len({run.metrics.get(m) for run in runs}) > 1] or metrics
     if len(every) > _most_points(colours):
@@ -147,7 +148,8 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
         return None
     table["band"] = table["band"].clip(upper=MAX_BAND * float(largest))
     first = comparisons[0]
-    metric, baseline = metric_label(first.metric, first.meaning), first.baseline
+    metric = metric_label(first.metric, first.meaning)
+    baseline = first.baseline
     better = {Direction.HIGHER: " (better →)", Direction.LOWER: " (← better)"}
     title = f"difference from {baseline}{better.get(metric.better, '')}"
     row = alt.Y("point:N", sort=None, title=None).axis(grid=False, ticks=False, domain=False)

@@ -32,7 +32,10 @@ PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#0
 BLUE, VERMILLION, GREEN, PURPLE, ORANGE, SKY, BLACK = PALETTE
 DASHES = ([1, 0], [7, 4], [1, 4], [9, 4, 1, 4])
 """Line styles, so that curves differ in print and where one hides another."""
-INK, GREY, GRID, PAPER = "#1f2328", "#5f6368", "#e3e6ea", "#ffffff"
+INK = "#1f2328"
+GREY = "#5f6368"
+GRID = "#e3e6ea"
+PAPER = "#ffffff"
 DARK = {
     INK: "#e6edf3", GREY: "#9da7b3", GRID: "#2a313a", PAPER: "#0d1117",
     BLUE: "#4aa3df", BLACK: "#e6edf3", "#482475": "#9a72d0", "#453781": "#8573cf", "#3e4989": "#6f7dd0",
@@ -117,7 +120,8 @@ def metric_label(metric: str, meaning: Metric) -> Metric:
 
 def full_title(metric: str, meanings: Meanings) -> str:
     """Return a title that needs no axis beside it, such as `stock: mean of the last 100 steps`."""
-    label, outcome = metric_label(metric, meanings.of(metric)), meanings.outcome(metric)
+    label = metric_label(metric, meanings.of(metric))
+    outcome = meanings.outcome(metric)
     return f"{label.title}: {label.axis}" if outcome and outcome.detail else label.axis
 
 
@@ -150,7 +154,9 @@ def with_intervals(
     """Return a table of `mean`, `sd` and `n` with `low` and `high` in place of `sd`."""
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
-    mean, n, table = means["mean"], means["n"], means.drop(columns=["sd", "n"])
+    mean = means["mean"]
+    n = means["n"]
+    table = means.drop(columns=["sd", "n"])
     if is_binary and not metric.is_count:
         counts = zip(mean * n, n, strict=True)
         ends = [share_interval(round(k), m) if m > 1 else (np.nan, np.nan) for k, m in counts]

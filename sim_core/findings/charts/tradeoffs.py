@@ -9,7 +9,9 @@ from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.findings.charts.theme import GREY, PAPER, Colours, metric_label
 from quorumlab.sim_core.metrics.meanings import Meanings
 
-MAX_NAMED, MAX_DOTS, MAX_CURVES = 12, 300, 8
+MAX_NAMED = 12
+MAX_DOTS = 300
+MAX_CURVES = 8
 
 
 def plane(found: TradeOff, meanings: Meanings, colours: Colours) -> alt.TopLevelMixin:
@@ -28,7 +30,8 @@ def plane(found: TradeOff, meanings: Meanings, colours: Colours) -> alt.TopLevel
     table = pd.DataFrame(rows, columns=["label", "cost", "effect", "colour", "fill", "is_best"])
     across = alt.X("effect:Q", title=effect.axis).scale(zero=False, padding=30)
     up = alt.Y("cost:Q", title=cost.axis).scale(zero=False, padding=20)
-    colour, base = alt.Color("colour:N", scale=None), alt.Chart(table).encode(across, up)
+    colour = alt.Color("colour:N", scale=None)
+    base = alt.Chart(table).encode(across, up)
     layers = [
         alt.Chart(table[table["is_best"]])
         .mark_line(color=GREY, strokeWidth=1.5)

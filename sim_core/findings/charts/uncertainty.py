@@ -16,7 +16,9 @@ from quorumlab.sim_core.analysis.uncertainty.inputs import Influence, Informatio
 from quorumlab.sim_core.findings.charts.theme import BLUE, INK, ORANGE, Colours, metric_label
 from quorumlab.sim_core.metrics.meanings import Metric
 
-ROW, MAX_ROWS, MAX_PANELS = 24, 12, 4
+ROW = 24
+MAX_ROWS = 12
+MAX_PANELS = 4
 
 
 def band_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevelMixin:
@@ -79,7 +81,8 @@ def difference_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.To
 
 def shares_of_variance(influences: Sequence[Influence], colours: Colours) -> alt.TopLevelMixin:
     """Return each input's share in the variance of one metric's differences, in a panel for each point."""
-    first, shown = influences[0], influences[:MAX_PANELS]
+    first = influences[0]
+    shown = influences[:MAX_PANELS]
     keys = sorted(first.shares, key=lambda key: -max(each.shares.get(key, 0.0) for each in shown))
     rows = [
         (each.point, colours[each.point], _short(key), share, percent(round(share, 2)))
@@ -105,10 +108,8 @@ def value_of_information(worth: Information, meaning: Metric) -> alt.TopLevelMix
     """Return what knowing all inputs, or one, would gain."""
     values = {"everything": worth.perfect, **{_short(k): v for k, v in worth.by_input.items()}}
     rows = [(name, value, plain(value), BLUE) for name, value in list(values.items())[:MAX_ROWS]]
-    table, label = (
-        pd.DataFrame(rows, columns=["input", "value", "text", "colour"]),
-        metric_label(worth.metric, meaning),
-    )
+    table = pd.DataFrame(rows, columns=["input", "value", "text", "colour"])
+    label = metric_label(worth.metric, meaning)
     bars = _bars(table, alt.X("value:Q", title=f"mean gain in {label.axis}"), list(values))
     title = alt.Title(
         "Value of perfect information", subtitle=["if this were known before a point is chosen"]

@@ -20,7 +20,10 @@ from quorumlab.sim_core.findings.charts.theme import BLUE, DASHES, GRID, INK, PA
 from quorumlab.sim_core.text.escaping import printable
 
 Spec = dict[str, Any]
-MAX_TICKS, MAX_IN_KEY, MAX_LABELLED, MAX_PANELS = 25, 12, 14, 12
+MAX_TICKS = 25
+MAX_IN_KEY = 12
+MAX_LABELLED = 14
+MAX_PANELS = 12
 LOGARITHMIC = 30.0
 """An axis can be logarithmic if its values span at least this ratio."""
 SHADES = {"name": "viridis", "extent": [0.1, 0.88]}
@@ -149,7 +152,8 @@ def colours_of(factor: Factor, texts: list[str], field: str) -> Spec:
 
 def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
     """Return the encodings of a factor in each role that it can have."""
-    name, texts = printable(factor.name), texts_of(factor)
+    name = printable(factor.name)
+    texts = texts_of(factor)
     is_finite = has_axis(factor)
     is_continuous = is_finite and len(texts) > MAX_IN_KEY
     stride = math.ceil(len(texts) / MAX_TICKS)
@@ -167,7 +171,8 @@ def factor_parts(factor: Factor, k: int, *, is_grid: bool) -> Spec:
     colours = colours_of(factor, texts, f"t{k}")
     if is_finite:
         number = {"field": f"f{k}", "type": "quantitative", "title": title_of(factor)}
-        scale, ticks = _scale_of(factor), list(factor.levels[::stride])
+        scale = _scale_of(factor)
+        ticks = list(factor.levels[::stride])
         labels = f"{json.dumps(texts[::stride])}[indexof({json.dumps(ticks)}, datum.value)]"
         marked = {"values": ticks, "labelExpr": labels, "tickCount": 10 * len(ticks)}
         x = number | {

@@ -53,7 +53,8 @@ from quorumlab.sim_core.findings.charts.theme import (
 from quorumlab.sim_core.findings.charts.view_parts import Spec, factor_parts, in_tooltip, texts_of
 from quorumlab.sim_core.text.escaping import for_json, printable
 
-MAX_PANELS, MAX_SCATTERS = 16, 9
+MAX_PANELS = 16
+MAX_SCATTERS = 9
 MAX_DOTS = 2_000
 """Single runs or points in one chart."""
 MAX_VALUES = 400_000
@@ -89,7 +90,9 @@ class Views:
 
     def __init__(self, layout: Layout, runs: Sequence[RunRecord], sweep: Sweep | None) -> None:
         """With a `sweep`, its findings decide on the usual metric and axes."""
-        self.layout, self._sweep, self._runs = layout, sweep, per_draw(runs)
+        self.layout = layout
+        self._sweep = sweep
+        self._runs = per_draw(runs)
         every = (sweep.lead, *sweep.responses, *sweep.further) if sweep else ()
         self._responses = {each.metric: each for each in every}
         self.metrics = list(self._responses) or meanings_of(runs).told(metric_names(runs))
@@ -122,7 +125,8 @@ class Views:
         if not self.layout.is_grid:
             return View(metric, "scatter", x)
         others = [axis for axis in others if axis in self.factors[x]["partners"]]
-        sizes, panels = [len(factor.levels) for factor in self.layout.factors], list[int]()
+        sizes = [len(factor.levels) for factor in self.layout.factors]
+        panels = list[int]()
         for axis in (axis for axis in others[1:] if self.factors[axis]["panel"]):
             if len(panels) < 2 and math.prod(sizes[k] for k in (*panels, axis)) <= MAX_PANELS:
                 panels.append(axis)
@@ -222,11 +226,9 @@ class Views:
 
         `changes` replace some parts of the template, and their `keys` are added.
         """
-        metric, x, panels = (
-            self.parts_of(view.metric),
-            self.factors[view.x],
-            [self.factors[k] for k in view.panels],
-        )
+        metric = self.parts_of(view.metric)
+        x = self.factors[view.x]
+        panels = [self.factors[k] for k in view.panels]
         colour: Spec = view_parts.NO_COLOUR if view.color is None else self.factors[view.color]
         used = [f for k, f in enumerate(self.factors) if k in (view.x, view.color, *view.panels)]
         used = self.factors if view.kind == "scatter" else used
@@ -318,7 +320,8 @@ class Views:
             values = [*map(float, factor.levels)] if view_parts.has_axis(factor) else texts
             bins = codes if layout.is_grid else bins_of(factor, codes)
             middles = pd.Series(codes).groupby(bins).transform("median").astype(int)
-            columns[f"c{k}"], columns[f"t{k}"] = codes.tolist(), [texts[code] for code in codes]
+            columns[f"c{k}"] = codes.tolist()
+            columns[f"t{k}"] = [texts[code] for code in codes]
             title = view_parts.title_of(factor)
             has_panels = bool(self.factors[k]["panel"])
             columns[f"p{k}"] = [f"{title} {texts[c]}" if has_panels else "" for c in codes]
@@ -349,20 +352,23 @@ class Views:
         return self._metrics[name]
 
     def _metric_parts(self, name: str) -> Spec:
-        labels, meanings = self.cells["label"], meanings_of(self._runs)
-        label, outcome = metric_label(name, meanings.of(name)), meanings.outcome(name)
+        labels = self.cells["label"]
+        meanings = meanings_of(self._runs)
+        label = metric_label(name, meanings.of(name))
+        outcome = meanings.outcome(name)
         values = values_of([run for run in self._runs if run.state == "finished"], name)
         table = mean_table(values, label, ["label"]).set_index("label").reindex(labels)
         lost = Counter(run.label for run in self._runs if run.state != "finished")
         lost.update(values.loc[values["value"].isna(), "label"])
-        sizes, notes, dots = table["n"].fillna(0).astype(int), NOTES | {"panel": ""}, {}
+        sizes = table["n"].fillna(0).astype(int)
+        notes = NOTES | {"panel": ""}
+        dots = {}
         is_split = name in self._responses and self._responses[name].groups is not None
         if is_split or sizes.max() < 2:
-            table, notes["curves"] = table.assign(low=np.nan, high=np.nan), "line: mean"
-        width, span = (
-            (table["high"] - table["low"]).dropna(),
-            table["mean"].max() - table["mean"].min(),
-        )
+            table = table.assign(low=np.nan, high=np.nan)
+            notes["curves"] = "line: mean"
+        width = (table["high"] - table["low"]).dropna()
+        span = table["mean"].max() - table["mean"].min()
         # Bands as wide as this would hide the curves.
         if len(self.factors) > 1 and len(width) and width.median() > span / 2:
             table = table.assign(low=np.nan, high=np.nan)
@@ -370,7 +376,8 @@ class Views:
             notes["panel"] = f"no bands: intervals are about ± {plain(width.median() / 2)}"
         elif len(width) and width.max() > WIDEST * (values["value"].max() - values["value"].min()):
             table = table.assign(low=np.nan, high=np.nan)
-            notes["curves"] = notes["panel"] = "means, of too few runs for useful intervals"
+            notes["curves"] = "means, of too few runs for useful intervals"
+            notes["panel"] = "means, of too few runs for useful intervals"
         if (is_split or len(self.factors) == 1) and sizes.max() > 1 and len(labels) <= MAX_DOTS:
             some = values.dropna().groupby("label").head(MAX_DOTS // len(labels))
             dots = some.groupby("label")["value"].agg(list).to_dict()
@@ -434,6 +441,7 @@ def _ticks(means: pd.Series[float], *, is_log: bool) -> Spec:
     """Return the ticks of a metric's axis: powers of ten, or Vega's own choice."""
     if not is_log:
         return {}
-    low, high = math.floor(math.log10(means.min())), math.ceil(math.log10(means.max()))
+    low = math.floor(math.log10(means.min()))
+    high = math.ceil(math.log10(means.max()))
     powers = range(low, high + 1, math.ceil((high - low) / 6))
     return {"values": [10.0**power for power in powers], "format": ",~g", "tickCount": 100}

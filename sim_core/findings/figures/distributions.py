@@ -29,7 +29,9 @@ from quorumlab.sim_core.text.escaping import printable
 
 WHISKER = 1.5
 """Whiskers reach the last run within so many heights of the box, as Tukey's do."""
-MAX_CORNERS, MAX_OUTLIERS, MAX_WIDTH = 400, 50, 36
+MAX_CORNERS = 400
+MAX_OUTLIERS = 50
+MAX_WIDTH = 36
 
 
 def _runs(frame: Frame) -> tuple[pd.DataFrame, str]:
@@ -118,7 +120,8 @@ def _thinned(values: np.typing.NDArray[np.float64], most: int) -> np.typing.NDAr
 def cumulative(frame: Frame, title: str) -> alt.TopLevelMixin:
     """Return, for each colour, the share of runs with at most each value."""
     runs, sizes = _runs(frame)
-    keys, parts = [*frame.keys, ENTRY], []
+    keys = [*frame.keys, ENTRY]
+    parts = []
     for own, values in runs.groupby(keys, sort=False)["value"]:
         every = np.sort(values.to_numpy())
         corners = _thinned(np.unique(every), MAX_CORNERS)

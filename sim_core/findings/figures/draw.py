@@ -209,7 +209,9 @@ def _over_steps(figure: Figure, names: dict[str, str], source: Source) -> alt.To
         behind = [*filter(None, (series_behind(metric, series) for metric in metrics)), *series]
         names = {name: name for name in behind[:1]}
     expect_series(list(names), series, source.finished)
-    title, notes, controls = _title(figure, names), [], {}
+    title = _title(figure, names)
+    notes = []
+    controls = {}
     formulas = {name: name for name in names}
     if figure.relative_to:
         controls = controls_of(figure, source.points, source.settings)
@@ -229,7 +231,8 @@ def _frame(
     names: dict[str, str],
     notes: Sequence[str],
 ) -> Frame:
-    layout, sweep = roles.layout, source.sweep
+    layout = roles.layout
+    sweep = source.sweep
     labels = set(layout.labels)
     own = [run for run in runs if run.label in labels]
     is_same = sweep and (sweep.layout.labels, sweep.layout.factors) == (

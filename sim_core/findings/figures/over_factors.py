@@ -16,12 +16,15 @@ from quorumlab.sim_core.text.escaping import printable
 
 def over_factors(frame: Frame, title: str, theories: Collection[str]) -> alt.TopLevelMixin:
     """Return the chart. The `theories` are formulas of the parameters, which get no dots."""
-    figure, roles, views = frame.figure, frame.roles, frame.views
+    figure = frame.figure
+    roles = frame.roles
+    views = frame.views
     assert roles.x is not None
     kind = "map" if figure.kind == "heatmap" else "curves" if roles.layout.is_grid else "scatter"
     first = next((name for name in frame.names if name not in theories), next(iter(frame.names)))
     view = View(first, kind, roles.x, roles.color, roles.panels)
-    table, changes = views.table(first), Spec()
+    table = views.table(first)
+    changes = Spec()
     if len(frame.names) > 1:
         table, changes = views.with_entries(view, frame.names, theories)
         changes["axis"] = printable(frame.names[first] if theories else "value")
@@ -39,7 +42,8 @@ def over_factors(frame: Frame, title: str, theories: Collection[str]) -> alt.Top
         changes["shades"]["scheme"] = "viridis"
     factor = roles.layout.factors[roles.x]
     if "x" in figure.log and has_axis(factor):
-        own, scale = views.factors[roles.x], log_scale(pd.Series(factor.levels, dtype=float))
+        own = views.factors[roles.x]
+        scale = log_scale(pd.Series(factor.levels, dtype=float))
         name = own["x"]["title"] + LOG_SCALE
         changes |= {role: own[role] | {"scale": scale, "title": name} for role in ("x", "bin")}
     spec = views.specification(view, changes)

@@ -31,12 +31,15 @@ MAX_WITH_INTERVALS = 100
 def over_outcome(frame: Frame, across: str, title: str) -> alt.TopLevelMixin:
     """Return the chart, with the metric `across` on its horizontal axis."""
     runs = [run for run in frame.runs if run.state == State.FINISHED]
-    meanings, layout, log = meanings_of(runs), frame.roles.layout, frame.figure.log
+    meanings = meanings_of(runs)
+    layout = frame.roles.layout
+    log = frame.figure.log
 
     def means(metric: str) -> pd.DataFrame:
         return mean_table(values_of(runs, metric), meanings.of(metric), ["label"])
 
-    cells, hidden = frame.cells, frame.roles.averaged
+    cells = frame.cells
+    hidden = frame.roles.averaged
     is_joined = len(hidden) == 1 and layout.factors[layout.axis(hidden[0])].is_number
     cells["place"] = layout.codes[frame.roles.cells, layout.axis(hidden[0])] if is_joined else 0
     own = (means(name).assign(**{ENTRY: printable(words)}) for name, words in frame.names.items())
@@ -54,7 +57,8 @@ def over_outcome(frame: Frame, across: str, title: str) -> alt.TopLevelMixin:
         if axis["scale"]["type"] == "log":
             table[low] = table[low].clip(lower=table[mean].min() / 2)
     styles = frame.styles()
-    colour, layers = styles["color"], []
+    colour = styles["color"]
+    layers = []
     note = f"a dot for each {some(hidden)}" if hidden else "means"
     if len(table) <= MAX_WITH_INTERVALS and table["low"].notna().any():
         rule = {"type": "rule", "strokeWidth": 1, "opacity": 0.5}

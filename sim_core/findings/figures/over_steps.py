@@ -38,7 +38,8 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import printable
 from quorumlab.sim_core.text.messages import expect_known
 
-MAX_X_VALUES, MAX_VALUES = 300, 60_000
+MAX_X_VALUES = 300
+MAX_VALUES = 60_000
 MAX_BANDS = 12
 """More curves get no bands, which would hide each other."""
 
@@ -65,7 +66,8 @@ class Courses:
         if not self.controls:
             yield from self._computed(runs)
             return
-        labels, columns = set(self.controls.values()), list(self.formulas)
+        labels = set(self.controls.values())
+        columns = list(self.formulas)
         index = ["label", "seed", STEP]
         parts = self._with_seeds([run for run in self.runs if run.label in labels])
         divisors = pd.concat(steps.set_index(index)[columns] for steps in parts).replace(0, np.nan)
@@ -179,7 +181,8 @@ def _means(frame: Frame, courses: Courses) -> tuple[pd.DataFrame, list[str]]:
     runs = [run for run in frame.runs if run.state == State.FINISHED and run.label in labels]
     most = max(20, min(MAX_X_VALUES, MAX_VALUES // (len(cells) * len(frame.names))))
     found = point_curves(courses, runs, lambda _: list(frame.names), MAX_DRAWN, most)
-    meanings, tables = meanings_of(runs), []
+    meanings = meanings_of(runs)
+    tables = []
     for name, curves in found.items():
         parts = (
             pd.DataFrame({"label": x, STEP: c.steps, "mean": c.mean, "sd": c.sd, "n": c.n})

@@ -91,7 +91,8 @@ def relative(
     means = {key: statistics.fmean(own) for key, own in values.items()}
 
     def ratio(run: RunRecord, metric: str) -> float | None:
-        control, value = controls[run.label], run.metrics.get(metric)
+        control = controls[run.label]
+        value = run.metrics.get(metric)
         of_control = means.get((control, metric))
         if are_paired:
             of_control = by_seed.get((control, run.pairing), {}).get(metric)

@@ -33,13 +33,19 @@ from quorumlab.sim_core.methods.calibration.proposals import log_prior
 from quorumlab.sim_core.methods.calibration.tempering import gently_tempered, tempered
 from quorumlab.sim_core.methods.calibration.weights import Array, Flags, Indices, resampled
 
-SHARE_OF_MOVED, SHARE_OF_REACHED = 0.6, 0.65
-"""The regressions' share of a round, and the share of the rest that the weighted points get."""
+# The regressions' share of a round, and the share of the rest that the weighted points get.
+SHARE_OF_MOVED = 0.6
+SHARE_OF_REACHED = 0.65
+
 NEARLY_REACHED = 0.5
 """From this power of the likelihood on, the posterior counts as nearly reached."""
-POOR_FIT, GOOD_FIT = 0.5, 0.85
-"""Between these shares of the variance explained, a regression gets from none to all of its runs."""
-MAX_RIVALS, SHARE_OF_RIVALS, MAX_CANDIDATES = 3, 0.3, 1_500
+# Between these shares of the variance explained, a regression gets from none to all of its runs.
+POOR_FIT = 0.5
+GOOD_FIT = 0.85
+
+MAX_RIVALS = 3
+SHARE_OF_RIVALS = 0.3
+MAX_CANDIDATES = 1_500
 MAX_GAP = 1e30
 
 
@@ -92,8 +98,10 @@ def _at_best_spreads(
 
     At its own spread, a bad run would be excused by a large one.
     """
-    points, logs = runs.points.copy(), runs.log_likelihoods
-    best, first = points[logs.argmax()].copy(), points.shape[1] - len(noise.priors)
+    points = runs.points.copy()
+    logs = runs.log_likelihoods
+    best = points[logs.argmax()].copy()
+    first = points.shape[1] - len(noise.priors)
     if noise.priors:
         for _ in range(2):
             best[first:], widths = noise.likely_spreads(runs.simulated[logs.argmax()])

@@ -60,18 +60,23 @@ class Regression:
 def regression(points: Array, gaps: Array, weights: Array) -> Regression:
     """Regress each coordinate with the penalty that predicts left-out points best."""
     weights = weights / weights.sum()
-    centre, mean = weights @ gaps, weights @ points
+    centre = weights @ gaps
+    mean = weights @ points
     spread = np.sqrt(weights @ (gaps - centre) ** 2)
     spread[spread < 1e-9] = np.inf
-    x, y = (gaps - centre) / spread, points - mean
+    x = (gaps - centre) / spread
+    y = points - mean
     sizes, axes = np.linalg.eigh((x * weights[:, None]).T @ x)
-    x, data = x @ axes, (-centre / spread) @ axes
+    x = x @ axes
+    data = (-centre / spread) @ axes
     shrink = 1 / (np.maximum(sizes, 0) + PENALTIES[:, None])
-    products, distances = (x * weights[:, None]).T @ y, shrink @ (x**2).T
+    products = (x * weights[:, None]).T @ y
+    distances = shrink @ (x**2).T
     # Dividing a residual by one minus its leverage gives the error as if that run had been left out.
     left = np.maximum(1 - weights * (1 + distances), 1e-6)
     errors = np.array([(y - x @ (s[:, None] * products)) for s in shrink]) / left[:, :, None]
-    best, columns = (weights @ errors**2).argmin(axis=0), np.arange(points.shape[1])
+    best = (weights @ errors**2).argmin(axis=0)
+    columns = np.arange(points.shape[1])
     slopes = shrink[best].T * products
     usual = np.quantile(distances[best], SURROUNDING, axis=1)
     return Regression(

@@ -123,7 +123,8 @@ def expect_no_new_start(numbers: pd.Series[float], name: str, unit: str) -> None
         return
     moves = np.diff(values)
     values = values[::-1] if np.sum(moves < 0) > np.sum(moves > 0) else values
-    before, after = values[:-1], values[1:]
+    before = values[:-1]
+    after = values[1:]
     turns = before - after > 0.7 * LAST[unit]
     if (turns & (after < values[0])).any() and (turns | (after >= before)).all():
         raise ConfigurationError(

@@ -16,7 +16,12 @@ from quorumlab.sim_core.findings.charts.gallery import Section
 from quorumlab.sim_core.findings.charts.theme import BLUE, GREY, INK
 from quorumlab.sim_core.methods.calibration.findings import Calibration, Estimate, short
 
-MAX_SERIES, MAX_ROWS, MAX_PARAMETERS, MAX_PAIRS, MAX_DOTS, N_BINS = 6, 20, 16, 6, 600, 30
+MAX_SERIES = 6
+MAX_ROWS = 20
+MAX_PARAMETERS = 16
+MAX_PAIRS = 6
+MAX_DOTS = 600
+N_BINS = 30
 BANDS = "median, and the central 50 % and 95 % of what fresh runs predict"
 
 
@@ -81,7 +86,8 @@ def _posteriors(found: Calibration) -> alt.TopLevelMixin:
 
 def _posterior(estimate: Estimate, prior: Factor, draws: Sequence[Any]) -> alt.LayerChart:
     """Return two histograms. The prior's is cut off where the posterior would be too narrow to see."""
-    name, up = short(estimate.key), alt.Y("share:Q", axis=None).stack(None)
+    name = short(estimate.key)
+    up = alt.Y("share:Q", axis=None).stack(None)
     if estimate.shares:
         table = pd.DataFrame({"value": list(estimate.shares), "share": estimate.shares.values()})
         across = alt.X("value:N", title=name, sort=None).axis(labelAngle=0)

@@ -130,7 +130,8 @@ def _looks_like_times(cells: Cells, name: str) -> bool:
         numbers = numbers_of(texts, cells.decimal).dropna()
     except UserError:  # a column with text is no clock, and is reported if it is fitted
         return False
-    gaps, moves = np.diff(np.unique(numbers)), np.diff(numbers)
+    gaps = np.diff(np.unique(numbers))
+    moves = np.diff(numbers)
     is_sorted = max((moves >= 0).mean(), (moves <= 0).mean()) > 0.7 if len(moves) else False
     return bool(len(gaps) and is_sorted and np.isclose(gaps, gaps.min(), rtol=0.01).mean() >= 0.5)
 
@@ -147,7 +148,8 @@ def _has_weeks(texts: pd.Series[str]) -> bool:
 
 
 def _of_column(cells: Cells, name: str, settings: CalibrateConfig, whole: Cells) -> Clock:
-    texts, unit = cells.frame[name], unit_of(name) or ""
+    texts = cells.frame[name]
+    unit = unit_of(name) or ""
     if _has_weeks(texts):
         own, every = (
             each.frame[name].str.extract(YEAR_AND_WEEK).astype(float) for each in (cells, whole)
@@ -188,11 +190,13 @@ def _calendar(
     cells: Cells, free: list[str], chosen: list[str], whole: Cells, *, is_named: bool
 ) -> Clock | None:
     """Return the times that a column of years gives together with weeks, quarters, months or days."""
-    names, parts = dict[str, str](), dict[str, "pd.Series[float]"]()
+    names = dict[str, str]()
+    parts = dict[str, "pd.Series[float]"]()
     for name in free:
         unit = unit_of(name)
         if unit and unit not in parts and (found := part_in(cells.frame[name], unit)) is not None:
-            names[unit], parts[unit] = name, found
+            names[unit] = name
+            parts[unit] = found
     finer = [
         u
         for u in ("day", "week", "month", "quarter")
@@ -200,7 +204,9 @@ def _calendar(
     ]
     if "year" not in parts or not finer or not {*chosen} <= {*names.values()}:
         return None
-    unit, years, numbers = finer[0], parts["year"], parts[finer[0]]
+    unit = finer[0]
+    years = parts["year"]
+    numbers = parts[finer[0]]
     used = ("year", "month", "day") if unit == "day" and "month" in parts else ("year", unit)
     columns = tuple(names[each] for each in used)
     recurs = pd.Series(years.to_numpy()).groupby(numbers.to_numpy()).nunique().max() > 1
@@ -228,7 +234,8 @@ def _calendar(
 
 def _first_days(parts: Mapping[str, pd.Series[float]], name: str) -> pd.Series[pd.Timestamp]:
     """Return the dates of a year with its quarter, its month, its month and day, or its day."""
-    years, first = parts["year"], 1 + 0 * parts["year"]
+    years = parts["year"]
+    first = 1 + 0 * parts["year"]
     months = 3 * parts["quarter"] - 2 if "quarter" in parts else parts.get("month", first)
     days = parts.get("day", first) if "month" in parts else first
     written = [

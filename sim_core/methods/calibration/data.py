@@ -39,7 +39,8 @@ NOT_FITTED = re.compile(r"unnamed: 0|rownames?|id|#|date|year|quarter|month|week
 """Columns that number the rows or repeat the time. They are fitted only if they are named."""
 NO_VALUE = re.compile(r"-9{2,}(\.9*0*)?")
 """What stands for a missing value among values that are never negative."""
-MAX_OBSERVATIONS, MAX_LEFT_OUT = 20_000, 8
+MAX_OBSERVATIONS = 20_000
+MAX_LEFT_OUT = 8
 
 
 @dataclass
@@ -60,14 +61,16 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     if not _long_columns(cells):  # there, a row may well be called `max`
         cells = cells.without_remarks(cells.restored)
     cells, settings = _with_usual_headings(cells, settings)
-    whole, (chosen, choice) = cells, chosen_rows(cells, settings.rows)
+    whole = cells
+    (chosen, choice) = chosen_rows(cells, settings.rows)
     cells = with_a_row_per_time(chosen)
     if cells is not chosen:
         whole = cells
         # The table's other numbers are identifiers or means, and no observations.
         if not settings.columns and not _long_columns(cells):
             settings = settings.model_copy(update={"columns": {VALUE: VALUE}})
-    clock, long = clock_of(cells, settings, whole, choice.whole), _long_columns(cells)
+    clock = clock_of(cells, settings, whole, choice.whole)
+    long = _long_columns(cells)
     taken = [*(clock.columns if clock else ()), *choice.given, *long]
     columns: Mapping[str, Sequence[str | None]]
     if long:
@@ -87,7 +90,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
                 "Name that column with calibrate.time, or choose one value in calibrate.rows"
             )
         times = times_of(clock, len(cells.frame), settings, unit, set(map(settings.kind_of, names)))
-    account, by_metric = _Account(), dict[str, Found]()
+    account = _Account()
+    by_metric = dict[str, Found]()
     for column, own in columns.items():
         beside = _beside(cells, column, is_alone=len(columns) == 1)
         taken += [column, *beside.values()]
@@ -123,7 +127,8 @@ def _with_usual_headings(cells: Cells, settings: CalibrateConfig) -> tuple[Cells
 
     A model may have a metric of that name, so this holds only if the noise needs such a column.
     """
-    renamed, columns = {}, dict(settings.columns)
+    renamed = {}
+    columns = dict(settings.columns)
     metrics = {name: asked for asked, name in columns.items()}
     for asked, name in settings.columns.items():
         metric, _, kind = name.rpartition("_")
@@ -150,7 +155,8 @@ def _lacks_trials(settings: CalibrateConfig, metric: str) -> bool:
 
 def _long_columns(cells: Cells) -> tuple[str, ...]:
     """Return the columns `metric` and `value`, if the table has both."""
-    metric, value = cells.find("metric"), cells.find(VALUE)
+    metric = cells.find("metric")
+    value = cells.find(VALUE)
     return (metric, value) if metric and value else ()
 
 
@@ -166,7 +172,8 @@ def _observed(
             f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}. Choose them with "
             "calibrate.columns and calibrate.rows"
         )
-    notes, data = list(account.notes), sorted(data, key=lambda each: each.step or 0)
+    notes = list(account.notes)
+    data = sorted(data, key=lambda each: each.step or 0)
     if unused:
         more = f" and {len(unused) - MAX_LEFT_OUT} more" if len(unused) > MAX_LEFT_OUT else ""
         notes.append(f"columns left out: {listed(unused[:MAX_LEFT_OUT])}{more}")

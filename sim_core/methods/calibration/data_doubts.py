@@ -13,9 +13,12 @@ from quorumlab.sim_core.methods.calibration.noise import NoiseModel
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
 from quorumlab.sim_core.text.doubts import Doubt
 
-FEWEST_VALUES, N_DRAWS = 5, 1_000
-RARE, RARE_FOR_A_TOTAL = 0.01, 0.25
-"""How seldom independent noise may be as smooth as the residuals. The second is for a name with `total`."""
+FEWEST_VALUES = 5
+N_DRAWS = 1_000
+# How seldom independent noise may be as smooth as the residuals. The second is for a name with
+# `total`.
+RARE = 0.01
+RARE_FOR_A_TOTAL = 0.25
 
 
 def other_scale(fit: Fit) -> Iterator[Doubt]:
@@ -23,10 +26,8 @@ def other_scale(fit: Fit) -> Iterator[Doubt]:
     first = fit.simulated[0][have_values(fit.simulated[0])]
     for metric in fit.data.in_percent:
         own = [each.metric == metric for each in fit.data.observations]
-        seen, usual = (
-            float(np.mean(np.abs(fit.observed[own]))),
-            float(np.median(np.abs(first[:, own]))),
-        )
+        seen = float(np.mean(np.abs(fit.observed[own])))
+        usual = float(np.median(np.abs(first[:, own])))
         if usual > max(1, 10 * seen):
             yield Doubt(
                 "percent",

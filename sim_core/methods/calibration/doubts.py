@@ -24,11 +24,14 @@ RARE = 0.002
 """A pattern that the fit itself produces less often is taken for a misfit."""
 FAR = 4.5
 """Standard deviations of the prediction."""
-FEWEST_IN_GROUP, MAX_DOUBTS_OF_A_KIND = 5, 3
+FEWEST_IN_GROUP = 5
+MAX_DOUBTS_OF_A_KIND = 3
 LITTLE_LEARNT = 0.8
 """The posterior's standard deviation over the prior's, in normal scores."""
-TOO_WIDE, FEWEST_FRESH_RUNS = 1.8, 50
-"""A posterior that has converged has a factor of about 1 or less."""
+# A posterior that has converged has a factor of about 1 or less.
+TOO_WIDE = 1.8
+FEWEST_FRESH_RUNS = 50
+
 MORE_SPREAD = {
     "poisson": "calibrate.noise=negative_binomial",
     "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
@@ -48,7 +51,8 @@ def _groups(metrics: Sequence[str]) -> list[Indices]:
 
 def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
     """Yield where the data do not look like `predicted`, which has a row for each imagined data set."""
-    data, advice = fit.data.observations, "Check the model, its fixed parameters and the priors"
+    data = fit.data.observations
+    advice = "Check the model, its fixed parameters and the priors"
     both = np.vstack([fit.observed, predicted])
     low, high = np.quantile(predicted, [0.025, 0.975], axis=0)
     smallest = np.where(
@@ -62,8 +66,10 @@ def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
 
     for places in _groups([each.metric for each in data]):
         names = list(dict.fromkeys(data[place].metric for place in places))
-        own, n_outside = np.clip(scores[:, places], -1e9, 1e9), is_outside[:, places].sum(axis=1)
-        farthest, worst = np.abs(own).max(axis=1), places[np.abs(own[0]).argmax()]
+        own = np.clip(scores[:, places], -1e9, 1e9)
+        n_outside = is_outside[:, places].sum(axis=1)
+        farthest = np.abs(own).max(axis=1)
+        worst = places[np.abs(own[0]).argmax()]
         is_series = len(names) == 1 and len({data[p].step for p in places}) == len(places) > 4
         together = (own[:, 1:] * own[:, :-1]).sum(axis=1) / ((own**2).sum(axis=1) + 1e-300)
         if n_outside[0] >= max(2, 0.15 * len(places)) and is_rare(n_outside):
@@ -85,12 +91,16 @@ def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
 
 def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Iterator[Doubt]:
     """Yield where the data scatter more around the fitted runs than the noise model allows."""
-    posterior, data = fit.posterior, fit.data.observations
+    posterior = fit.posterior
+    data = fit.data.observations
     points = posterior.draws[:2_000]
     values = np.concatenate(fit.simulated)[posterior.runs[:2_000]]
-    real, imagined, kinds = np.empty_like(values), np.empty_like(values), {}
+    real = np.empty_like(values)
+    imagined = np.empty_like(values)
+    kinds = {}
     for part in noise.parts:
-        own, spread = values[:, part.columns], noise.spread(part, points)
+        own = values[:, part.columns]
+        spread = noise.spread(part, points)
         real[:, part.columns] = part.residuals(part.observed, own, spread)
         imagined[:, part.columns] = part.residuals(part.draw(own, spread, rng), own, spread)
         kinds[part.metric] = part.kind
@@ -111,7 +121,8 @@ def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Itera
 
 def few_draws(fit: Fit) -> Iterator[Doubt]:
     """Yield a doubt if the runs were too few for the data."""
-    posterior, more = fit.posterior, f"To continue, set calibrate.runs={2 * fit.settings.runs}"
+    posterior = fit.posterior
+    more = f"To continue, set calibrate.runs={2 * fit.settings.runs}"
     if posterior.effective_draws < 0.9 * FEWEST_DRAWS:
         text = f"the posterior rests on few effective draws ({posterior.effective_draws:.0f})"
         yield Doubt("few-draws", text, advice=more)
@@ -166,7 +177,8 @@ def _too_wide(fit: Fit) -> dict[str, float]:
 def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[Doubt]:
     """Yield doubts about single parameters and pairs."""
     draws = posterior.draws
-    keys, spread = list(priors), draws.std(axis=0)
+    keys = list(priors)
+    spread = draws.std(axis=0)
     peaked = [key for k, key in enumerate(keys) if _has_peaks(priors[key], draws[:, k])]
     if peaked:
         yield Doubt(
@@ -256,7 +268,8 @@ def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[Doubt]:
 def where_runs_fail(values: Mapping[str, Sequence[Any]], has_failed: Array) -> str:
     """Return the one condition on a parameter that best tells failed runs from others."""
     best: tuple[float, str, float, float] = (0.0, "", 0.0, 0.0)
-    n, n_failed = len(has_failed), has_failed.sum()
+    n = len(has_failed)
+    n_failed = has_failed.sum()
     for key, column in values.items():
         if all(isinstance(value, int | float) for value in column):
             numbers = np.array(column, dtype=float)

@@ -79,7 +79,8 @@ class Fit:
     ) -> None:
         """`proposals` are the `stored_proposals` of the same calibration. One of 0.3.0 keeps its rounding."""
         self.has_old_rounding = has_old_rounding
-        self.seed, self.data = seed, settings.observed()
+        self.seed = seed
+        self.data = settings.observed()
         self.observed: Array = np.array([each.value for each in self.data.observations])
         self.noise = noise_model(self.data.observations, settings.noise)
         if has_old_rounding or self.noise:
@@ -124,10 +125,8 @@ class Fit:
         with threadpool_limits(1):  # sums then do not depend on the number of processors
             is_fresh = self.sampler.is_done
             self._asked = self.posterior.draws[: self.n_fresh] if is_fresh else self.sampler.ask()
-        first, values = (
-            1 + len(self.sampler.sample.points),
-            values_of(self.settings.factors, self._asked),
-        )
+        first = 1 + len(self.sampler.sample.points)
+        values = values_of(self.settings.factors, self._asked)
         draws = [dict(zip(values, row, strict=True)) for row in zip(*values.values(), strict=True)]
         return Batch(range(first, first + len(draws)), draws)
 
@@ -151,8 +150,10 @@ def lacks_randomness(simulated: Array) -> bool:
     They come in twins, with the same parameters and other seeds. Values that most parameters share,
     such as a count of 0, may agree by chance and prove nothing.
     """
-    first, second = simulated[0 : 2 * N_TWINS : 2], simulated[1 : 2 * N_TWINS : 2]
+    first = simulated[0 : 2 * N_TWINS : 2]
+    second = simulated[1 : 2 * N_TWINS : 2]
     are_whole = have_values(first + second)
-    first, second = first[are_whole], second[are_whole]
+    first = first[are_whole]
+    second = second[are_whole]
     n_distinct = len(np.unique(first, axis=0))
     return n_distinct >= max(3, 0.7 * len(first)) and np.array_equal(first, second)

@@ -24,12 +24,14 @@ from scipy.special import ndtr, ndtri
 
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices
 
-N_MOVED, N_STEPS = 400, 5
+N_MOVED = 400
+N_STEPS = 5
 MAX_CURVED = 8
 """With more parameters, the regression is linear."""
 REACH = (5.0, 1_000.0)
 """How far a run may move, in standard deviations of the runs. Each gets its own limit between these."""
-MAX_SCORE, SD_OF_FLAT = 6.0, 12**-0.5
+MAX_SCORE = 6.0
+SD_OF_FLAT = 12**-0.5
 
 
 def runs_needed(d: int) -> int:
@@ -101,7 +103,8 @@ class _Descent:
         self._centre: Array = points.mean(axis=0)
         sizes, axes = np.linalg.eigh(np.atleast_2d(np.cov(points.T)))
         sizes = np.sqrt(np.maximum(sizes, 1e-12 * sizes.max() + 1e-24))
-        self._to_points, places = (axes * sizes).T, (points - self._centre) @ axes / sizes
+        self._to_points = (axes * sizes).T
+        places = (points - self._centre) @ axes / sizes
         self._surface, left, self.explained = _regression(places, gaps)
         self.runs = np.arange(N_MOVED) % len(points)
         self._starts = places[self.runs]
@@ -111,7 +114,8 @@ class _Descent:
 
     def ends(self) -> Array:
         """Return the points that the runs reach."""
-        at, share = self._starts, np.ones(N_MOVED)
+        at = self._starts
+        share = np.ones(N_MOVED)
         costs = self._cost(at, np.zeros(N_MOVED))
         damping = costs / self._reach**2
         for _ in range(N_STEPS):
@@ -129,7 +133,8 @@ class _Descent:
         return np.asarray(misfit + prior + damping * ((at - self._starts) ** 2).sum(axis=1))
 
     def _steps(self, at: Array, damping: Array) -> Array:
-        (predicted, slopes), to_points = self._surface.at(at), self._to_points
+        (predicted, slopes) = self._surface.at(at)
+        to_points = self._to_points
         gradient = np.einsum("ndg,ng->nd", slopes, predicted + self._offsets)
         of_prior = (at @ to_points - self._from_prior) @ to_points.T
         gradient += of_prior + damping[:, None] * (at - self._starts)

@@ -39,7 +39,8 @@ class CalibrationContinuation(Continuation):
 
     def conflicts(self, before: Continuation) -> list[str]:
         """Refuse fewer runs too."""
-        conflicts, had = super().conflicts(before), before.planner.most_replicates
+        conflicts = super().conflicts(before)
+        had = before.planner.most_replicates
         if not conflicts and had > self.planner.most_replicates:
             return [f"it has calibrate.runs={had} already"]
         return conflicts

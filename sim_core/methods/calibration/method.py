@@ -32,8 +32,10 @@ class CalibrationMethod(Method):
 
     def identity(self) -> dict[str, Any]:
         """Return data, priors, noise and the length of the runs."""
-        config, own = self.config, self.config.calibrate.identity()
-        own["data"], own["factors"] = own.pop("observed"), [own.pop("order"), own["factors"]]
+        config = self.config
+        own = self.config.calibrate.identity()
+        own["data"] = own.pop("observed")
+        own["factors"] = [own.pop("order"), own["factors"]]
         is_priced = any(COST in metric for metric, *_ in own["data"])
         return {f"calibrate.{key}": value for key, value in own.items()} | {
             STEPS: config.simulation.steps,
@@ -67,13 +69,15 @@ class CalibrationMethod(Method):
         """Return the posterior. Only a finished calibration has one."""
         from quorumlab.sim_core.methods.calibration.stored import stored_calibration  # slow
 
-        experiment, records = so_far.experiment, so_far.records
+        experiment = so_far.experiment
+        records = so_far.records
         n_invalid = sum(record.state == State.QUARANTINED for record in records)
         if experiment.state == State.FINISHED and not n_invalid:
             fit = stored_calibration(so_far.ledger, experiment, self.config, records)
             if fit is not None:
                 return findings_of_fit(fit, so_far.name, self.config)
-        why, notes = "the calibration has not finished", []
+        why = "the calibration has not finished"
+        notes = []
         if n_invalid:
             why = f"{n_invalid:,} of its {len(records):,} runs failed a check"
             notes.append(

@@ -17,7 +17,9 @@ from quorumlab.sim_core.methods.calibration.weights import (
 
 SIZES = (2, 3, 5, 8)
 """Numbers of components that are tried after one."""
-MAX_POINTS, MAX_ITERATIONS, TOLERANCE = 1_500, 40, 1e-3
+MAX_POINTS = 1_500
+MAX_ITERATIONS = 40
+TOLERANCE = 1e-3
 OVERLAP = 0.01
 """Components that share less of their weight belong to separate peaks."""
 
@@ -76,10 +78,12 @@ class Mixture:
 
 def fit_mixture(points: Array, weights: Array, rng: np.random.Generator) -> Mixture:
     """Return the mixture with the best Bayesian information criterion."""
-    n, d = min(effective_size(weights), MAX_POINTS), points.shape[1]
+    n = min(effective_size(weights), MAX_POINTS)
+    d = points.shape[1]
     if np.count_nonzero(weights) > MAX_POINTS:
         weights = np.bincount(resampled(weights, MAX_POINTS, rng), minlength=len(weights)) / 1.0
-    points, weights = points[weights > 0], weights[weights > 0] / weights.sum()
+    points = points[weights > 0]
+    weights = weights[weights > 0] / weights.sum()
 
     def criterion(mixture: Mixture) -> float:
         fit = float(weights @ mixture.memberships(points)[1])

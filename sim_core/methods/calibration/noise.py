@@ -51,7 +51,8 @@ class MetricNoise:
 
     def log_likelihood(self, values: Array, spread: Array) -> Array:
         """Return that of each run, up to a constant."""
-        y, mean = self.observed, self._means(values, spread)
+        y = self.observed
+        mean = self._means(values, spread)
         logs: NDArray[Any]
         if self.kind == "normal":
             logs = -np.log(spread) - np.clip((y - mean) / spread, -1e100, 1e100) ** 2 / 2
@@ -130,7 +131,8 @@ class NoiseModel:
         """Return the posterior means and sds of the fitted spreads, in scores, given one run."""
         found = []
         for part in (part for part in self.parts if part.prior is not None):
-            mean, sd = 0.0, 2.0
+            mean = 0.0
+            sd = 2.0
             for _ in range(3):  # ever finer grids
                 scores = np.linspace(mean - 4 * sd, mean + 4 * sd, 81)
                 spread = self.spread(part, np.tile(scores[:, None], len(self.priors)))
@@ -185,7 +187,8 @@ def _spread_of(
     noise: Noise, own: Sequence[Observation], values: Array
 ) -> tuple[Array, Factor | None]:
     """Return the known spread of each observation, and the prior for the others."""
-    metric, spread = own[0].metric, noise.spread
+    metric = own[0].metric
+    spread = noise.spread
     if noise.kind == "poisson":
         return np.ones(len(own)), None
     if noise.kind == "binomial":

@@ -40,8 +40,10 @@ def in_periods(
     Raises:
         ConfigurationError: counts could be levels or totals, or the values cannot be of that kind.
     """
-    metric, noises = data[0].metric, settings.noise or {}
-    kind, noise = settings.kind_of(metric), noises.get(metric, noises.get(EVERY_METRIC))
+    metric = data[0].metric
+    noises = settings.noise or {}
+    kind = settings.kind_of(metric)
+    noise = noises.get(metric, noises.get(EVERY_METRIC))
     if kind in (None, "level"):
         note = ["each value is compared with the model's at that one step"] if times.gap > 1 else []
         is_count = noise is not None and noise.kind in COUNTS
@@ -114,7 +116,9 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
         raise ConfigurationError(
             f"{metric} falls {falls} times, so it is no running total. Set calibrate.series=level or total"
         )
-    found, first, before = [], 0, 0.0
+    found = []
+    first = 0
+    before = 0.0
     for each in ordered:
         changes = {
             "value": float(f"{each.value - before:.12g}"),
@@ -122,7 +126,8 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
             "is_rise": is_rise or None,
         }
         found.append(each.model_copy(update=changes))
-        first, before = (each.step or 0) + 1, each.value
+        first = (each.step or 0) + 1
+        before = each.value
     return found
 
 
@@ -157,7 +162,8 @@ class Reader:
         if not self._is_period.any():
             return np.asarray(found)
         is_lacking = ~np.isfinite(padded)
-        sums, n_lacking = np.where(is_lacking, 0.0, padded).cumsum(), is_lacking.cumsum()
+        sums = np.where(is_lacking, 0.0, padded).cumsum()
+        n_lacking = is_lacking.cumsum()
         is_whole = (n_lacking[ends] == n_lacking[starts]) & (ends <= len(series))
         totals = np.where(is_whole, sums[ends] - sums[starts], np.nan)
         with np.errstate(invalid="ignore"):  # infinite values have no rise

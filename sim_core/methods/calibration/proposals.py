@@ -97,7 +97,8 @@ class WeightedPoints:
         own = math.log(len(points)) + proposal.log_density(self.points)
         self.rounds.append((proposal, len(points)))
         parts = [math.log(n) + each.log_density(points) for each, n in self.rounds]
-        old, new = np.logaddexp(self._log_densities, own), np.logaddexp.reduce(parts, axis=0)
+        old = np.logaddexp(self._log_densities, own)
+        new = np.logaddexp.reduce(parts, axis=0)
         self._log_densities = np.concatenate([old, new])
         self.points = np.concatenate([self.points, points])
 

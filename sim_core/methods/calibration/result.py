@@ -35,15 +35,19 @@ def calibration_of(
     `errors` say why runs have failed. The trial is run 0, whose values the fit is not told.
     """
     has_failed = np.append(has_trial_failed, ~have_values(np.concatenate(fit.simulated)))
-    rng, posterior, noise = np.random.default_rng([fit.seed, 3]), fit.posterior, fit.noise
+    rng = np.random.default_rng([fit.seed, 3])
+    posterior = fit.posterior
+    noise = fit.noise
     values = values_of(fit.priors, posterior.draws)
     has_values = have_values(fit.simulated[-1])
-    predicted, points = fit.simulated[-1][has_values], posterior.draws[: fit.n_fresh][has_values]
+    predicted = fit.simulated[-1][has_values]
+    points = posterior.draws[: fit.n_fresh][has_values]
     if noise is not None and len(predicted):
         n = max(len(predicted), min(IMAGINED, MAX_IMAGINED_VALUES // len(fit.observed)))
         rows = np.arange(n) % len(predicted)
         predicted = noise.draw(points[rows], predicted[rows], rng)
-    most, rng_of_totals = doubts.MAX_DOUBTS_OF_A_KIND, np.random.default_rng([fit.seed, 4])
+    most = doubts.MAX_DOUBTS_OF_A_KIND
+    rng_of_totals = np.random.default_rng([fit.seed, 4])
     with threadpool_limits(1):
         warnings = [
             *fit.data.doubts,
@@ -86,7 +90,8 @@ def _estimate(key: str, prior: Factor, values: Sequence[Any], *, is_noise: bool)
             return Estimate(key, is_noise, shares)
     low, median, high = np.quantile(values, [CENTRAL[0], 0.5, CENTRAL[1]]).tolist()
     ends = sorted(prior) if isinstance(prior, list) else values_at(prior, CENTRAL)
-    mean, sd = float(np.mean(values)), float(np.std(values))
+    mean = float(np.mean(values))
+    sd = float(np.std(values))
     return Estimate(key, is_noise, shares, mean, sd, median, low, high, ends[0], ends[-1])
 
 
@@ -98,7 +103,8 @@ def _predictions(fit: Fit, predicted: Array) -> list[Prediction]:
 
 def _rounds(fit: Fit, has_failed: Flags) -> list[RoundProgress]:
     """Return how the runs of each round have narrowed, and how many had failed by then."""
-    found, first = [], 0
+    found = []
+    first = 0
     for number, simulated in enumerate(fit.simulated[:-1], 1):
         points = fit.sampler.sample.points[first : first + len(simulated)]
         first += len(simulated)

@@ -44,14 +44,17 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
         ConfigurationError: the data and the model do not go together.
         RunFailed: every run of the first round has failed.
     """
-    fit, ledger = stored_fit(so_far.experiment, config), so_far.ledger
-    data, records = fit.data.observations, so_far.records_of(range(1))
+    fit = stored_fit(so_far.experiment, config)
+    ledger = so_far.ledger
+    data = fit.data.observations
+    records = so_far.records_of(range(1))
     if _has_invalid(records):
         return
     is_checked = _check(config, ledger, fit, records)
     has_rises = any(each.is_rise for each in data)  # one run cannot show what its series is
     while not fit.is_done:
-        asked, number = fit.ask(), len(fit.simulated) + 1
+        asked = fit.ask()
+        number = len(fit.simulated) + 1
         if number == 1 and (fit.noise is None or not is_checked or has_rises):
             few = Batch(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
             so_far = yield _round(so_far, fit, few, f"trying it in {len(few.draws)} runs")

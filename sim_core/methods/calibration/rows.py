@@ -22,11 +22,14 @@ from quorumlab.sim_core.tables.numbers import TOTAL, canonical
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
-SUM, EACH, VALUE = "sum", "each", "value"
+SUM = "sum"
+EACH = "each"
+VALUE = "value"
 REPEATS = f"{layouts.RUNS}|{layouts.SEEDS}|{layouts.MEMBERS}|(subject|sample|measurement|well|flask|plot)(_id)?"
 """Columns that number repeated measurements."""
 WHOLE = re.compile(rf"{TOTAL.pattern}|all( \w+)?|world|insgesamt", re.IGNORECASE)
-FEWEST_HEADINGS, MAX_NAMED = 3, 5
+FEWEST_HEADINGS = 3
+MAX_NAMED = 5
 Found = list[tuple[int, Observation]]
 """Observations, each with the place of its row."""
 
@@ -48,8 +51,12 @@ def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells,
     Raises:
         UserError: there is no such column or value.
     """
-    frame, given = cells.frame, {column_of(cells, name): own for name, own in rows.items()}
-    added, repeated, whole, kept = list[str](), list[str](), list[str](), []
+    frame = cells.frame
+    given = {column_of(cells, name): own for name, own in rows.items()}
+    added = list[str]()
+    repeated = list[str]()
+    whole = list[str]()
+    kept = []
     for column, asked in given.items():
         present = Counter(frame[column])
         if tuple(asked) in ((SUM,), (EACH,)) and asked[0] not in present:
@@ -113,7 +120,8 @@ def as_one_series(
     step = "\0step"
     table[step] = [-1 if each.step is None else each.step for _, each in found]
     added = [name for name in choice.added if table.groupby(step)[name].nunique().max() > 1]
-    keys, metric = [step, *choice.repeated], found[0][1].metric
+    keys = [step, *choice.repeated]
+    metric = found[0][1].metric
     apart = _explaining(cells, table, [*keys, *added], unused)
     unclear = [name for name in apart if not layouts.named(REPEATS, [name])]
     if apart and not unclear and not choice.repeated:  # such as the treatment of each well
@@ -140,7 +148,8 @@ def as_one_series(
 
 def lost_times(found: Found, kept: Sequence[Observation]) -> list[Doubt]:
     """Return a warning if a sum has left out over a tenth of the times."""
-    n_all, n_kept = len({each.step for _, each in found}), len({each.step for each in kept})
+    n_all = len({each.step for _, each in found})
+    n_kept = len({each.step for each in kept})
     if n_kept >= 0.9 * n_all:
         return []
     text = f"the sum of {{subjects}} has only {n_kept:,} of {n_all:,} times, because a part has no value at the others"
@@ -168,7 +177,8 @@ def _explaining(
     found: list[str] = []
     for name in sorted(groups, key=lambda name: (name in cells.numeric, sizes[name])):
         if n_left and (n := int(table.duplicated([*keys, *found, name]).sum())) < n_left:
-            found, n_left = [*found, name], n
+            found = [*found, name]
+            n_left = n
     for name in list(found):  # a continent says nothing beside the country
         if table.duplicated([*keys, *(other for other in found if other != name)]).sum() == n_left:
             found.remove(name)
@@ -243,7 +253,8 @@ def _added_up(
 
 
 def _sum(parts: Sequence[Observation]) -> Observation:
-    sds, trials = [each.sd or 0.0 for each in parts], [each.trials or 0 for each in parts]
+    sds = [each.sd or 0.0 for each in parts]
+    trials = [each.trials or 0 for each in parts]
     changes = {
         "value": math.fsum(each.value for each in parts),
         "sd": math.hypot(*sds) if all(sds) else None,

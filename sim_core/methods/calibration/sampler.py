@@ -49,8 +49,10 @@ GROWTH = 0.15
 """A round adds this share of the runs so far, or a batch if that is more."""
 FEWEST_DRAWS = 100
 """A posterior rests on at least so many effective draws, even if that makes it too wide."""
-WIDER, SHARE_OF_WIDER = 5.0, 0.5
-"""Without a likelihood, few runs from the tails come near the data. So more are sent there."""
+# Without a likelihood, few runs from the tails come near the data. So more are sent there.
+WIDER = 5.0
+SHARE_OF_WIDER = 0.5
+
 NEIGHBOURHOODS = (1, 2, 4)
 """Multiples of the nearest runs that may be adjusted into a posterior."""
 N_TWINS = 10
@@ -107,10 +109,15 @@ class Sampler:
         sampler with the same settings. They are not fitted again.
         """
         self.proposals = list(proposals) or [Proposal()]
-        self.n_runs, self.sizes = n_runs, round_sizes(n_runs, batch)
+        self.n_runs = n_runs
+        self.sizes = round_sizes(n_runs, batch)
         self.sample = WeightedPoints(d)
-        self._d, self._observed, self._noise = d, observed, noise
-        self._seed, self._series, self._lists = seed, series, lists
+        self._d = d
+        self._observed = observed
+        self._noise = noise
+        self._seed = seed
+        self._series = series
+        self._lists = lists
         self._results: list[Array] = []
         self._simulated: list[Array] = []
 
@@ -157,7 +164,8 @@ class Sampler:
         return Proposal(fit_mixture(runs.points, weights, rng).with_wider(WIDER, SHARE_OF_WIDER))
 
     def _tried(self, noise: NoiseModel) -> approach.Tried:
-        logs, places = np.concatenate(self._results), np.arange(self._d)
+        logs = np.concatenate(self._results)
+        places = np.arange(self._d)
         has_values = np.isfinite(logs)
         points = self.sample.points[has_values]
         return approach.Tried(
@@ -181,7 +189,8 @@ class Sampler:
     def _runs(self) -> approximate.Runs:
         gaps = np.concatenate(self._results)
         has_values = have_values(gaps)
-        points, gaps = self.sample.points[has_values], approximate.scaled(gaps[has_values])
+        points = self.sample.points[has_values]
+        gaps = approximate.scaled(gaps[has_values])
         distances = approximate.distances_of(points, gaps, len(self._observed))
         return approximate.Runs(
             points,
@@ -200,7 +209,8 @@ class Sampler:
             weights, power = tempered(self.sample.log_weights, logs, FEWEST_DRAWS)
             chosen = resampled(weights, n, rng)
             return Posterior(self.sample.points[chosen], effective_size(weights), chosen, power)
-        runs, fewest = self._runs(), max(FEWEST_DRAWS, self._n_kept())
+        runs = self._runs()
+        fewest = max(FEWEST_DRAWS, self._n_kept())
         points, weights, mixture = approximate.best_adjusted(
             runs, [fewest * times for times in NEIGHBOURHOODS], rng
         )

@@ -59,7 +59,8 @@ def simulated_values(
         values[rows[record.number], list(whole)] = np.array(found, dtype=float)
     if len(whole) == len(data):
         return values
-    stored, places = stored_series(ledger, finished), dict[str, list[int]]()
+    stored = stored_series(ledger, finished)
+    places = dict[str, list[int]]()
     names = {name: _series_of(name, stored) for name in {each.metric for each in data}}
     for place, each in enumerate(data):
         if each.step is not None:

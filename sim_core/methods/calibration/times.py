@@ -20,14 +20,13 @@ from quorumlab.sim_core.text.messages import shown
 
 DAYS = {"hour": 1 / 24, "day": 1.0, "week": 7.0}
 MONTHS = {"month": 1, "quarter": 3, "year": 12}
-BY_MONTHS, BY_DAYS = (
-    {n: name for name, n in MONTHS.items()},
-    {1.0: "day", 7.0: "week", 14.0: "week"},
-)
+BY_MONTHS = {n: name for name, n in MONTHS.items()}
+BY_DAYS = {1.0: "day", 7.0: "week", 14.0: "week"}
 PARTS = (1, 2, 4, 10, 12, 20, 24, 60, 100, 1_000, 1_440, 3_600, 10**4, 10**5, 10**6, 10**9)
 """Into how many steps a unit of time is often divided."""
-EXACT, ROUNDED = 1e-6, 0.05
-"""How far a time may be from a step. Times such as 1949.083 for a month are rounded."""
+# How far a time may be from a step. Times such as 1949.083 for a month are rounded.
+EXACT = 1e-6
+ROUNDED = 0.05
 
 
 @dataclass(frozen=True)
@@ -180,7 +179,8 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
             f"totals need two or more periods of one length, but {clock.name} has none. "
             "Add the values up, and set calibrate.series=running_total_of_steps"
         )
-    length, steps = gaps.min(), places.steps.round()
+    length = gaps.min()
+    steps = places.steps.round()
     if re.search(r"(?<![a-z])end|(week|period|date|wochen)end", clock.name.lower()):
         return steps + 1 - length, steps + 1
     if places.has_origin and np.nanmin(steps) == length - 1 > 0:
@@ -194,7 +194,8 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
 def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
     assert clock.numbers is not None
     times: Array = np.asarray(clock.numbers, dtype=np.float64)
-    start, per_step = settings.start, settings.per_step
+    start = settings.start
+    per_step = settings.per_step
     if isinstance(start, str) or isinstance(per_step, str):
         raise ConfigurationError(
             f"column {shown(clock.name)} has numbers, so give calibrate.start and per_step as numbers"

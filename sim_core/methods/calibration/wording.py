@@ -15,7 +15,8 @@ from quorumlab.sim_core.methods.calibration.findings import HEADS, Calibration, 
 from quorumlab.sim_core.methods.wording import as_limitation
 from quorumlab.sim_core.text.escaping import csv_lines, mlflow_keys
 
-CALIBRATION, POSTERIOR = "calibration.json", "posterior.csv"
+CALIBRATION = "calibration.json"
+POSTERIOR = "posterior.csv"
 BOUNDS = ("_ci_low", "_ci_high")
 MAX_IN_HEADLINE = 4
 

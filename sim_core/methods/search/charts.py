@@ -51,7 +51,8 @@ def optimisation(found: Optimisation) -> alt.TopLevelMixin:
     legend = alt.Legend(columns=2, title=None, symbolSize=80)
     colour = alt.Color("kind:N", legend=legend).scale(domain=list(KINDS), range=colours)
     shape = alt.Shape("kind:N", legend=legend).scale(domain=list(KINDS), range=shapes)
-    table, label = trials_table(found), metric_label(found.aim.metric, found.aim.meaning)
+    table = trials_table(found)
+    label = metric_label(found.aim.metric, found.aim.meaning)
     base = alt.Chart(table).encode(colour)
     dots = base.mark_point(size=50, filled=True, opacity=0.9).encode(
         alt.X("trial:Q", title="trial").scale(zero=False, padding=10).axis(grid=False),

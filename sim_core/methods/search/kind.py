@@ -99,7 +99,8 @@ class SearchNarrator(Narrator):
 
     def progress(self, so_far: History) -> tuple[str, int]:
         """Count the trials, and name the best."""
-        (search, trials), wanted = trials_so_far(self.config, so_far), self.config.optimise.trials
+        (search, trials) = trials_so_far(self.config, so_far)
+        wanted = self.config.optimise.trials
         n_left = max(0, wanted - len(trials)) * self.config.experiment.replicates
         return progress_line(search.aim, trials, wanted), n_left
 

@@ -46,7 +46,8 @@ class SearchMethod(Method):
 
     def identity(self) -> dict[str, Any]:
         """Return the goal, the space, the start, and every setting that the trials share."""
-        settings, aim = self.config.optimise, aim_of(self.config)
+        settings = self.config.optimise
+        aim = aim_of(self.config)
         own = settings.model_dump(mode="json", exclude=MAY_CHANGE)
         own["metric"] = f"{aim.metric}:{aim.better}"
         starts = ({},) if settings.start is None else settings.start
@@ -58,8 +59,10 @@ class SearchMethod(Method):
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Return the starting points, and what fills the first batch."""
-        config, search = self.config, Search(self.config)
-        n_trials, n_each = config.optimise.trials, config.experiment.replicates
+        config = self.config
+        search = Search(self.config)
+        n_trials = config.optimise.trials
+        n_each = config.experiment.replicates
         if n_trials * n_each > config.limits.max_runs:
             raise ConfigurationError(
                 f"optimise.trials={n_trials} with {n_each} replicates each are "
@@ -74,7 +77,8 @@ class SearchMethod(Method):
 
     def next_round(self, so_far: History) -> Round:
         """Add a batch of trials. After the last, add replicates that no choice has used."""
-        (search, trials), config = trials_so_far(self.config, so_far), self.config
+        (search, trials) = trials_so_far(self.config, so_far)
+        config = self.config
         n = min(config.optimise.batch, config.optimise.trials - len(trials))
         least = config.experiment.replicates
         more = search.next_points(trials, n) if n > 0 else []
@@ -86,7 +90,8 @@ class SearchMethod(Method):
 
     def conclude(self, so_far: History) -> Findings:
         """Name the best trial, and say whether it beats the start on fresh replicates."""
-        config, records = self.config, so_far.records
+        config = self.config
+        records = so_far.records
         found = optimisation_of(config, trials_so_far(self.config, so_far)[1], records)
         points = findings_of_points(
             so_far.labels, records, None, config.output.time, so_far.results.points

@@ -32,7 +32,8 @@ class Search:
         Raises:
             ConfigurationError: a metric or a constraint is unknown.
         """
-        self.config, settings = config, config.optimise
+        self.config = config
+        settings = config.optimise
         self.aim = aim_of(config, meanings)
         self.space = Space({key: bounded(f) for key, f in settings.factors.items()})
         self._maker = PointMaker(config, settings.factors, settings.choices, self._chosen, PLACE)
@@ -84,7 +85,8 @@ class Search:
 
     def _start_row(self, given: Mapping[str, Any]) -> Row:
         """Return a starting point's values. Those that it leaves out are the configuration's."""
-        keys, choices = self.space.keys, self.config.optimise.choices
+        keys = self.space.keys
+        choices = self.config.optimise.choices
         expect_known("factor", given, keys, "optimise.start")
         named = {group: str(given[group]) for group in choices if group in given}
         for group, name in named.items():
@@ -98,7 +100,8 @@ class Search:
 
     def next_points(self, trials: Sequence[Trial], n: int) -> list[Point]:
         """Return the points to try after these trials; fewer than `n` where no more are left."""
-        sampler, seed = self.config.optimise.sampler, self.config.optimise.seed
+        sampler = self.config.optimise.sampler
+        seed = self.config.optimise.seed
         if seed is None:  # each as in the release that brought it
             root = self.config.experiment.seed
             seed = root if sampler == "auto" else derived_seed(root)

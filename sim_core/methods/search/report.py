@@ -77,7 +77,8 @@ def optimisation_of(
     """Summarise an optimisation from its trials and runs."""
     aim = aim_of(config, meanings_of(records))
     first = config.experiment.replicates  # the first replicate that the search has not used
-    best, start = best_trial(trials, aim), start_of(config, trials)
+    best = best_trial(trials, aim)
+    start = start_of(config, trials)
     fresh_runs = [
         r
         for r in records

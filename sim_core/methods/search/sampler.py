@@ -172,7 +172,8 @@ def propose(
             sampler = optuna.samplers.NSGAIISampler(population_size=POPULATION, seed=seed)
         else:
             sampler = optuna.samplers.TPESampler(seed=seed, multivariate=True, constant_liar=True)
-        study, repeats = _study(optuna, aim, trials, space, sampler), 0
+        study = _study(optuna, aim, trials, space, sampler)
+        repeats = 0
         while len(rows) < n and repeats < MAX_REPEATS:
             row = space.row(study.ask(_distributions(optuna, space)).params)
             if is_new(row):
@@ -195,11 +196,13 @@ def derived_seed(*parts: int) -> int:
 def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler: Any) -> Any:
     """Return a study with all trials that lie within the space."""
     study = optuna.create_study(direction=aim.verb.replace("ise", "ize"), sampler=sampler)
-    distributions, names = _distributions(optuna, space), list(map(str, aim.constraints))
+    distributions = _distributions(optuna, space)
+    names = list(map(str, aim.constraints))
     # Asked of Optuna, so that a renamed key is an error, and not a search without generations.
     generation_key = optuna.samplers.NSGAIISampler._get_generation_key()  # noqa: SLF001
     for trial in trials:
-        params, failed = space.params(trial.row), trial.value is None
+        params = space.params(trial.row)
+        failed = trial.value is None
         if params is not None:
             # The sampler ignores FAIL, and would return to a region that fails. PRUNED ranks last.
             state = optuna.trial.TrialState.PRUNED if failed else optuna.trial.TrialState.COMPLETE
@@ -224,7 +227,8 @@ def _distributions(optuna: Any, space: Space) -> dict[str, Any]:
         if not isinstance(factor, Range):
             return optuna.distributions.CategoricalDistribution(list(range(len(factor))))
         if factor.integer:
-            low, high = int(factor.low), int(factor.high)
+            low = int(factor.low)
+            high = int(factor.high)
             return optuna.distributions.IntDistribution(low, high, log=factor.log)
         return optuna.distributions.FloatDistribution(factor.low, factor.high, log=factor.log)
 

@@ -17,7 +17,8 @@ from quorumlab.sim_core.methods.search.report import Optimisation, verdict
 from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 
-MAX_ROWS, MAX_FAILED = 10, 5
+MAX_ROWS = 10
+MAX_FAILED = 5
 OPTIMISATION = "optimisation.json"
 
 
@@ -53,7 +54,8 @@ def progress_line(aim: Aim, trials: Sequence[Trial], wanted: int) -> str:
 
 def on_search(found: Optimisation, so_far: History, config: ExperimentConfig) -> Iterator[Sentence]:
     """Say how the trials were chosen, and how the best was confirmed."""
-    sampler, source = config.optimise.sampler.replace("auto", "tpe"), "Akiba et al. 2019"
+    sampler = config.optimise.sampler.replace("auto", "tpe")
+    source = "Akiba et al. 2019"
     yield Cited(
         f"To {found.aim.verb} {found.aim.metric}, we tried {len(found.trials):,} settings of "
         f"{factors_in_words(config.optimise.factors)}, chosen by Optuna's sampler {sampler} ({source}).",
@@ -79,7 +81,9 @@ def shown_trials(found: Optimisation) -> list[Trial]:
 
 def best_trials(found: Optimisation) -> ReportTable:
     """Return a table of the best trials with their settings and results."""
-    shown, heads, rows = shown_trials(found), ["trial", *short_keys(found.keys)], []
+    shown = shown_trials(found)
+    heads = ["trial", *short_keys(found.keys)]
+    rows = []
     for metric in found.aim.metrics:
         heads += [metric, "fresh"] if found.fresh else [metric]
     for trial in shown:

@@ -18,7 +18,8 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
 )
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric
 
-ROW, MAX_ROWS = 30, 20
+ROW = 30
+MAX_ROWS = 20
 
 
 def sensitivity_sections(found: Sensitivity, meanings: Meanings) -> Iterator[Section]:

@@ -31,8 +31,11 @@ MAX_NOISE = 0.3
 """With few replicates, an index is withheld if more noise than this is taken out of it."""
 MAX_WIDTH = 1.0
 """A wider interval says nothing about a share."""
-SLACK, MAX_TIMES = 0.02, 16
-MIN_FOR_JACKKNIFE, ENOUGH_FOR_JACKKNIFE, MAX_JACKKNIFE = 3, 6, 20
+SLACK = 0.02
+MAX_TIMES = 16
+MIN_FOR_JACKKNIFE = 3
+ENOUGH_FOR_JACKKNIFE = 6
+MAX_JACKKNIFE = 20
 
 
 @dataclass(frozen=True)
@@ -101,11 +104,14 @@ def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
     """
     statistics, noise = _sobol_statistics(values)
     estimates = _with_seed_error(_estimate(statistics, _shares), values)
-    means, n, n_replicates = statistics.mean(axis=0), len(factors), values.shape[-1]
+    means = statistics.mean(axis=0)
+    n = len(factors)
+    n_replicates = values.shape[-1]
     explained = means[1] - means[0] ** 2
     found = []
     for index, name in enumerate(factors):
-        first, total = estimates[index], estimates[n + index]
+        first = estimates[index]
+        total = estimates[n + index]
         swamping = noise[index] / explained if explained > 0 else math.inf
         is_vague = any(map(_says_nothing, (first, total)))
         if first.value is None and noise[index] <= 0:  # nothing varies
@@ -124,8 +130,11 @@ def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
 def _sobol_statistics(values: Floats) -> tuple[Floats, Floats]:
     """Return what `_shares` averages `[n_samples, k]`, and the noise in each total index."""
     centred = _centre_replicates(values)
-    a, crossed, b = centred[:, :1], centred[:, 1:-1], centred[:, -1:]
-    base, step = np.concatenate([a, b], axis=1), crossed - a
+    a = centred[:, :1]
+    crossed = centred[:, 1:-1]
+    b = centred[:, -1:]
+    base = np.concatenate([a, b], axis=1)
+    step = crossed - a
     variance = [
         base.mean(axis=(1, 2)),
         (base.mean(axis=2) ** 2 - _noise(base, base)).mean(axis=1),
@@ -152,7 +161,8 @@ def _with_seed_error(estimates: Sequence[Estimate], values: Floats) -> list[Esti
         return list(estimates)
     groups = np.array_split(np.arange(n), min(n, MAX_JACKKNIFE))
     parts = (_sobol_statistics(np.delete(values, group, axis=-1))[0] for group in groups)
-    again, k = np.stack([_shares(part.mean(axis=0)) for part in parts]), len(groups)
+    again = np.stack([_shares(part.mean(axis=0)) for part in parts])
+    k = len(groups)
     margins = (
         stdtrit(max(k, ENOUGH_FOR_JACKKNIFE) - 1, (1 + CONFIDENCE) / 2)
         * again.std(axis=0)
@@ -195,7 +205,8 @@ def elementary_effects(
 
 def _effects_of(name: str, effects: Floats) -> ElementaryEffects:
     """Summarise one factor's elementary effects `[n_trajectories, n_replicates]`."""
-    means, noise = effects.mean(axis=1), _noise(effects, effects)
+    means = effects.mean(axis=1)
+    noise = _noise(effects, effects)
     correction = len(means) / (len(means) - 1)
 
     def summary(average: Floats) -> Floats:
@@ -269,7 +280,8 @@ def _estimate(statistics: Floats, function: Callable[[Floats], Floats]) -> list[
     rng = np.random.default_rng(SEED)
     means = [rng.multinomial(n, np.full(n, 1 / n)) @ statistics / n for _ in range(RESAMPLES)]
     with np.errstate(divide="ignore", invalid="ignore"):
-        estimates, resampled = function(statistics.mean(axis=0)), function(np.stack(means))
+        estimates = function(statistics.mean(axis=0))
+        resampled = function(np.stack(means))
     return [_with_interval(value, resampled[:, i]) for i, value in enumerate(estimates.tolist())]
 
 

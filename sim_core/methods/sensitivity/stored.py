@@ -154,9 +154,11 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     Raises:
         UserError: another version of the libraries drew its points.
     """
-    config, points = readable_config(experiment), experiment.points
+    config = readable_config(experiment)
+    points = experiment.points
     assert isinstance(config.design, SampledDesign)
-    base, settings = config.model_dump(mode="json"), config.design
+    base = config.model_dump(mode="json")
+    settings = config.design
     released = {key: as_released(factor) for key, factor in settings.factors.items()}
     for factors in (settings.factors, released):
         design = make_design(

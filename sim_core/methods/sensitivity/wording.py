@@ -18,12 +18,14 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
     withheld,
 )
 
-MAX_METRICS, MAX_FACTORS = 4, 4
+MAX_METRICS = 4
+MAX_FACTORS = 4
 
 
 def sensitivity_answer(found: Sensitivity, n_metrics: int = MAX_METRICS) -> Answer:
     """Return the factors that each of the first metrics depends on most."""
-    statements, notes = [], []
+    statements = []
+    notes = []
     for metric, (variance, factors) in list(found.metrics.items())[:n_metrics]:
         rows = by_importance(factors)
         sizes = {key.removeprefix("parameters."): main_figure(row) for key, row in rows}
@@ -37,10 +39,8 @@ def sensitivity_answer(found: Sensitivity, n_metrics: int = MAX_METRICS) -> Answ
             f"{name} ({percent(round(size.value or 0.0, 2)) if is_share else plain(size.value)})"
             for name, size in list(known.items())[:MAX_FACTORS]
         ]
-        claim, caution = (
-            f"the runs are too few to say how {metric} depends on {some(unknown or [''])}",
-            "",
-        )
+        claim = f"the runs are too few to say how {metric} depends on {some(unknown or [''])}"
+        caution = ""
         if parts and unknown:
             claim += f". It depends on {some(parts)}"
         elif parts:
@@ -73,7 +73,8 @@ def sensitivity_tables(found: Sensitivity) -> Iterator[ReportTable]:
 
 def on_sensitivity(found: Sensitivity) -> Sentence:
     """Say which figures are reported."""
-    ending, source = "with 95 % bootstrap intervals", "Campolongo et al. 2007"
+    ending = "with 95 % bootstrap intervals"
+    source = "Campolongo et al. 2007"
     if found.design.kind == "morris":
         return Cited(f"We report mean absolute elementary effects ({source}), {ending}.", source)
     corrected = ", corrected for the noise between replicates" if found.n_replicates > 1 else ""

@@ -29,7 +29,8 @@ class SweepContinuation(Continuation):
 
     def conflicts(self, before: Continuation) -> list[str]:
         """Refuse fewer replicates too."""
-        conflicts, had = super().conflicts(before), before.config.experiment.replicates
+        conflicts = super().conflicts(before)
+        had = before.config.experiment.replicates
         if not conflicts and had > self.config.experiment.replicates:
             return [f"it has {had} replicates already"]
         return conflicts
@@ -46,7 +47,8 @@ class SweepQuestions(Questions):
         if not self.config.comparison.metrics:
             so_far = so_far.with_outcomes()
         points = points_of(so_far.labels, so_far.records)
-        layout, known = layout_of(points), metric_names(so_far.records)
+        layout = layout_of(points)
+        known = metric_names(so_far.records)
         metrics = tuple(name for name in directed(self.config.comparison.metrics) if name in known)
         is_grid = layout is not None and layout.is_grid
         if is_grid and (sweep := effects_alone(points, so_far.records, Question(metrics=metrics))):

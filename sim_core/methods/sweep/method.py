@@ -71,7 +71,9 @@ class SweepMethod(Method):
         return of_slice(replace(found, outcomes=outcomes), where)
 
     def _concluded(self, so_far: History, question: Question | None) -> Findings:
-        config, results, found = self.config, so_far.results, self._of_points(so_far, question)
+        config = self.config
+        results = so_far.results
+        found = self._of_points(so_far, question)
         report = found.comparison
         found = replace(
             found,
@@ -112,12 +114,10 @@ class SweepMethod(Method):
         return isinstance(self.config.design, SampledDesign)
 
     def _of_points(self, so_far: History, question: Question | None) -> Findings:
-        labels, records, time, means = (
-            so_far.labels,
-            so_far.records,
-            self.config.output.time,
-            so_far.results.points,
-        )
+        labels = so_far.labels
+        records = so_far.records
+        time = self.config.output.time
+        means = so_far.results.points
         if question is not None:
             found = compared(so_far.ledger, labels, records, question, time, means)
             if question.with_verdicts or (found.comparison and found.comparison.is_sweep):
@@ -131,11 +131,9 @@ class SweepMethod(Method):
         Verdicts on sampled points, or on very many, are left to `quorumlab compare`. A selection
         of the best point always gets its answer.
         """
-        config, metrics, question = (
-            self.config,
-            so_far.results.main_metrics,
-            Question.of(self.config),
-        )
+        config = self.config
+        metrics = so_far.results.main_metrics
+        question = Question.of(self.config)
         known = metric_names(so_far.records)
         if not known or directed(question.metrics).keys() - known:  # no run has reported it yet
             return None

@@ -29,7 +29,8 @@ def _ranges(results: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]
         if not known:
             continue
         name = f"{metric} at the last step" if metric in results.records[0].courses else metric
-        low, high = min(known, key=means.item), max(known, key=means.item)
+        low = min(known, key=means.item)
+        high = max(known, key=means.item)
         if means[low] == means[high]:
             yield f"{name} is {plain(means[low])} at every point"
             continue

@@ -36,7 +36,8 @@ SAMPLES = {
 
 def on_points(so_far: History, config: ExperimentConfig, sweep: Sweep | None) -> Iterator[Sentence]:
     """Say how the points were made."""
-    labels, design = so_far.labels, config.design
+    labels = so_far.labels
+    design = config.design
     varied = (values_as_text(point.get("values", {})) for point in so_far.experiment.points)
     if isinstance(design, SampledDesign):
         is_cut = design.kind == "morris"
@@ -96,10 +97,8 @@ def _scenario(label: str, values: Mapping[str, str]) -> str:
 def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]:
     """Say how the points were compared."""
     report = report.of_outcomes
-    level, metrics = (
-        percent(1 - report.alpha),
-        joined(dict.fromkeys(c.metric for c in report.comparisons)),
-    )
+    level = percent(1 - report.alpha)
+    metrics = joined(dict.fromkeys(c.metric for c in report.comparisons))
     if report.is_last_step:
         yield "Outcomes were measured at the last step, unless another summary is named."
     if chosen := [f"{c.metric} is {c.words}" for c in report.outcomes.values() if c.is_derived]:

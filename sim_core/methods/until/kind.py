@@ -39,7 +39,8 @@ class UntilContinuation(Continuation):
         """Give each point at least the replicates that it has."""
         del before, points
         # The command may have put the points in another order. The key of a point's first run finds it.
-        n_stored, point_of_first = Counter[int](), dict[str, int]()
+        n_stored = Counter[int]()
+        point_of_first = dict[str, int]()
         for row in rows:
             n_stored[row.point] += 1
             if row.replicate == 0:

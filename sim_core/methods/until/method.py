@@ -30,7 +30,8 @@ class UntilMethod(Method):
         super().__init__(design.config)
         self.traits = replace(design.traits, is_adaptive=True)
         assert self.config.experiment.until is not None
-        self._design, self._until = design, self.config.experiment.until
+        self._until = self.config.experiment.until
+        self._design = design
 
     @classmethod
     def applies_to(cls, config: ExperimentConfig) -> bool:
@@ -43,7 +44,8 @@ class UntilMethod(Method):
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Check the rule, and return the first replicates of each point."""
-        config, until = self.config, self._until
+        config = self.config
+        until = self._until
         expect_metrics(config, "experiment.until.metrics", until.metrics)
         if until.best is not None:
             _check_selection(config, until.best, len(points))
@@ -63,9 +65,11 @@ class UntilMethod(Method):
 
     def conclude(self, so_far: History) -> Findings:
         """Return the findings of the design, and what the rule has reached."""
-        found, batch = self._design.conclude(so_far), self.config.experiment.replicates
+        found = self._design.conclude(so_far)
+        batch = self.config.experiment.replicates
         stops = stops_of(so_far.records, so_far.labels, self._until, batch)
-        methods, replicates = list(found.methods), next(on_replicates(so_far, self.config))
+        methods = list(found.methods)
+        replicates = next(on_replicates(so_far, self.config))
         place = methods.index(replicates) + 1 if replicates in methods else len(methods)
         methods.insert(place, self._rule_in_words())
         return replace(
@@ -80,7 +84,8 @@ class UntilMethod(Method):
         )
 
     def _rule_in_words(self) -> Sentence:
-        until, source = self._until, "Kim and Nelson 2001"
+        until = self._until
+        source = "Kim and Nelson 2001"
         rule = (
             f"the best point in {until.best} was selected ({source})"
             if until.best

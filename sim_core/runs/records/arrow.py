@@ -51,7 +51,8 @@ def _offsets(lengths: Any) -> pa.Buffer:
 def _places(parts: list[list[int]]) -> pa.Array:
     """Return the place of each row among the items, given each part's length and how often it comes."""
     lengths, times = np.array(parts, np.int64).reshape(-1, 2).T
-    lengths, firsts = lengths.repeat(times), (lengths.cumsum() - lengths).repeat(times)
+    firsts = (lengths.cumsum() - lengths).repeat(times)
+    lengths = lengths.repeat(times)
     shifts = (firsts - (lengths.cumsum() - lengths)).repeat(lengths)
     return _from_bytes(np.arange(len(shifts)) + shifts, pa.int64())
 
@@ -63,10 +64,8 @@ def _array(column: Mapping[str, Any]) -> pa.Array:
     if kind == "repeated":
         return _array(column["items"]).take(_places(column["parts"]))
     if kind == "list":
-        lengths, items = (
-            np.frombuffer(base64.b64decode(column["lengths"]), np.int64),
-            _array(column["items"]),
-        )
+        lengths = np.frombuffer(base64.b64decode(column["lengths"]), np.int64)
+        items = _array(column["items"])
         found = pa.Array.from_buffers(
             pa.list_(items.type), len(lengths), [None, _offsets(lengths)], children=[items]
         )
@@ -127,7 +126,8 @@ def table_hash(table: pa.Table) -> str:
 
 def _parts(values: pa.Array) -> Iterator[Any]:
     yield _bytes(values.is_valid())
-    values, kind = values.drop_null(), values.type
+    kind = values.type
+    values = values.drop_null()
     if not len(values):
         return
     if pa.types.is_list(kind):

@@ -44,7 +44,8 @@ from quorumlab.sim_core.errors import WorkspaceInUse
 from quorumlab.sim_core.system.machine.operating_system import boot_id
 
 MARK = re.compile(r"\.in-use-(?P<machine>\w+)-\w+-(?P<host>.+)")
-TOUCH_SECONDS, EXPIRY_SECONDS = 5.0, 60.0
+TOUCH_SECONDS = 5.0
+EXPIRY_SECONDS = 60.0
 WAIT_SECONDS = 3.0
 """How long a command waits for another host. That is enough if the other only looks, as `status` does."""
 _WHILE_WAITING: ContextVar[Callable[[str], object] | None] = ContextVar("waiting", default=None)
@@ -73,7 +74,8 @@ def lock_for_this_host(folder: Path) -> HostLock | None:
     Raises:
         WorkspaceInUse: another host has it.
     """
-    key, end = (os.getpid(), folder), time.monotonic() + WAIT_SECONDS
+    key = (os.getpid(), folder)
+    end = time.monotonic() + WAIT_SECONDS
     lock = _held.get(key)
     if lock is not None and lock.path.exists():
         return lock

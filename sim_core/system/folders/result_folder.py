@@ -55,8 +55,10 @@ KNOWN_BY_NAME = re.compile(
 FOR_PAPERS = ("plots/", "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"
-SUITES, DATA_DOCS = "expectations/", "data_docs/"
-"""The folders for the files of Great Expectations."""
+# The folders for the files of Great Expectations.
+SUITES = "expectations/"
+DATA_DOCS = "data_docs/"
+
 Hashes = dict[str, list[str]]
 
 
@@ -121,7 +123,8 @@ class ResultFolder:
                 new = place / "new"
                 with asking_before_writing(lambda *_: True):  # recorded under their final names
                     yield new
-                hashes, recorded = self._hashes(), {}
+                hashes = self._hashes()
+                recorded = {}
                 self._begin_record(hashes)
                 files = {f"{name}/{f.relative_to(new)}": f for f in new.rglob("*") if f.is_file()}
                 # These are the runs' own files, and large. `verify` looks after their content.
@@ -174,7 +177,9 @@ class ResultFolder:
         The user's files in it first move to the experiment's folder, where a kill leaves them
         unharmed. They move back, unless they `would_be_rows`, as an edited file of ours would.
         """
-        hashes, old, moved = self._hashes(), self.folder / name, {}
+        hashes = self._hashes()
+        old = self.folder / name
+        moved = {}
         if old.is_symlink() or old.is_file():
             warn(_is_kept(name, old.rename(_free_name(old))))
         for file in list(self._names(name)):
@@ -266,7 +271,8 @@ class ResultFolder:
         """Record a new file, and return whether it is to take its place."""
         if not path.is_relative_to(self.folder):
             return True
-        name, sha256 = str(path.relative_to(self.folder)), sha256_of_file(new)
+        name = str(path.relative_to(self.folder))
+        sha256 = sha256_of_file(new)
         is_as_before = hashes.get(name, [])[-1:] == [sha256]
         self._begin_record(hashes)
         if self._is_in_the_way(name, hashes):

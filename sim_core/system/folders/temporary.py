@@ -31,8 +31,11 @@ from pathlib import Path
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.system.machine.operating_system import IS_UNIX
 
-VISIBLE, HIDDEN, SHORT = "quorumlab", ".quorumlab", "ql"
-"""How a name begins: in TMPDIR, among files that users read, and where sockets need a short path."""
+# How a name begins: in TMPDIR, among files that users read, and where sockets need a short path.
+VISIBLE = "quorumlab"
+HIDDEN = ".quorumlab"
+SHORT = "ql"
+
 NAME = re.compile(r"(\.?quorumlab|ql)-(?P<host>[0-9a-f]{6})-[a-z0-9_]{8}")
 
 

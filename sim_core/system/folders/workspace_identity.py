@@ -25,7 +25,8 @@ from pydantic import BaseModel, Field
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.system.folders.workspace import writing_whole
 
-FILE, LOCK = "identity.json", "identity.lock"
+FILE = "identity.json"
+LOCK = "identity.lock"
 MARK = "quorumlab.workspace"
 """The tag of an MLflow run, and the label of a flow run in Prefect, that says whose it is."""
 
@@ -129,7 +130,8 @@ def _read(file: Path) -> _Stored | None:
 
 def _write(file: Path, identity: Identity) -> Identity:
     with writing_whole(file) as new:
-        inode, now = os.fstat(new.fileno()).st_ino, int(time.time())
+        inode = os.fstat(new.fileno()).st_ino
+        now = int(time.time())
         stored = _Stored(
             identity=identity, path=str(file), inode=inode, modified_at=now, user=_user()
         )

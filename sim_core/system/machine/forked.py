@@ -41,7 +41,8 @@ class ForkedProcess:
         self.returncode: int | None = None
         self._connection, theirs = socket.socketpair()
         weakref.finalize(self, self._connection.close)
-        self._events, self._reading = select.poll(), threading.Lock()
+        self._events = select.poll()
+        self._reading = threading.Lock()
         self._events.register(self._connection, select.POLLIN)
         self._connection.settimeout(START_SECONDS)
         with theirs:
@@ -68,7 +69,8 @@ class ForkedProcess:
         Raises:
             subprocess.TimeoutExpired: it still runs after so many seconds.
         """
-        began, events = time.monotonic(), select.poll()
+        began = time.monotonic()
+        events = select.poll()
         events.register(self._connection, select.POLLIN)
         while (exit_code := self.poll()) is None:
             if timeout is not None and time.monotonic() - began >= timeout:

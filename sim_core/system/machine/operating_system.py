@@ -116,14 +116,16 @@ def memory_use(cgroup: Path = CGROUP, membership: Path = MEMBERSHIP) -> tuple[in
     import psutil
 
     machine = psutil.virtual_memory()
-    used, most = machine.used, machine.total
+    used = machine.used
+    most = machine.total
     for controller, (limit_file, usage_file, cache_line) in MEMORY_FILES.items():
         for group in _groups(controller, cgroup, membership):
             limit = _kernel_file(group / limit_file)
             if limit.isdecimal() and int(limit) < most:
                 cache = re.search(rf"(?m)^{cache_line} (\d+)", _kernel_file(group / "memory.stat"))
                 usage = int(_kernel_file(group / usage_file) or 0)
-                used, most = max(0, usage - (int(cache[1]) if cache else 0)), int(limit)
+                used = max(0, usage - (int(cache[1]) if cache else 0))
+                most = int(limit)
     return used, most
 
 

@@ -144,7 +144,8 @@ def with_dictionaries(
         stored_corrections,  # workers need no database
     )
 
-    binding, description = settings.binding, loaded.description
+    binding = settings.binding
+    description = loaded.description
     assert binding is not None
     is_named = settings.collect.attributes or settings.collect.reporters
     if binding.kind != "steps" or description["has_metrics"] or is_named:
@@ -154,7 +155,8 @@ def with_dictionaries(
     trial = binding.trial or trial_of(settings, loaded, binding, experiment)
     changes: dict[str, Any] = {"trial": trial, "source": binding.source or trial.source}
     if trial.has_dictionaries:
-        name, version = experiment.get("experiment", {}).get("name"), loaded.checkout.version
+        name = experiment.get("experiment", {}).get("name")
+        version = loaded.checkout.version
         stored = stored_corrections(version, name_of(settings.program), name) if name else None
         if stored is None or DICTIONARIES in stored:
             changes["corrections"] = (*binding.corrections, DICTIONARIES)
@@ -181,7 +183,8 @@ def _way_of(
 ) -> tuple[Kind, str, FirstLook | None]:
     """Return the kind of a model, the method that runs it, and the trial if one was needed to decide."""
     description = loaded.description
-    form, has_braces = description["form"], "{" in settings.program
+    form = description["form"]
+    has_braces = "{" in settings.program
     # An executable script can be a Python model or a command, so it is decided like a command.
     if form == "command" or description.get("may_be_started"):
         if settings.run_as is not None or has_braces:
@@ -227,7 +230,8 @@ def _of_steps(
     settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> Binding:
     """Return the binding of a class that is stepped: what ends its runs, and when it is read."""
-    binding, description = settings.binding, loaded.description
+    binding = settings.binding
+    description = loaded.description
     assert binding is not None
     _expect_callable_step(settings, description)
     may_collect = "mesa" in description["libraries"] and not description["has_metrics"]

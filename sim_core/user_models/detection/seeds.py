@@ -56,15 +56,18 @@ class SeedGuess:
         Raises:
             ConfigurationError: a named parameter is unknown, or the user has given the seed a value.
         """
-        self._settings, self._signature = settings, signature
+        self._settings = settings
+        self._signature = signature
         self._owners = dict(
             paths(signature, {name: Values() for name in settings.classes} | settings.parameters)
         )
         ranked = [path for *_, path in sorted(self._ranked(seed_words))]
         usual = [path for path in ranked if self._could_be_a_seed(path)]
-        first, named = next(iter(usual), None), settings.seed_parameter
+        first = next(iter(usual), None)
+        named = settings.seed_parameter
         further = [path for path in usual[1:] if self._is_further_seed(path, usual)]
-        self.first, self.further = named or first, [] if named else further
+        self.first = named or first
+        self.further = [] if named else further
         if settings.further_seeds is not None:
             self.further = list(settings.further_seeds)
         is_as_guessed = (self.first, self.further) == (first, further)
@@ -78,7 +81,8 @@ class SeedGuess:
 
     def fields(self) -> Values:
         """Return the fields of the binding. A parameter that has a value keeps it."""
-        given, first = self._settings.parameters, self.first
+        given = self._settings.parameters
+        first = self.first
         is_fixed = (
             first and not self._settings.seed_parameter and value_at(given, first) is not None
         )
@@ -109,7 +113,8 @@ class SeedGuess:
 
     def _could_be_a_seed(self, path: str) -> bool:
         """Return whether a parameter's default is an integer, a generator or None."""
-        name, owner = path.rpartition(".")[2], self._owners[path]
+        name = path.rpartition(".")[2]
+        owner = self._owners[path]
         default = owner.get("parameters", {}).get(name)
         return name not in owner.get("unlike_seeds", ()) and type(default) in (int, type(None))
 
@@ -119,7 +124,8 @@ class SeedGuess:
         One that is None by default, beside the first or below it, usually falls back on that one.
         Beside a given seed, one with a number as its default keeps it, as it does by hand.
         """
-        name, first_owner = path.rpartition(".")[2], "".join(usual[0].rpartition(".")[:2])
+        name = path.rpartition(".")[2]
+        first_owner = "".join(usual[0].rpartition(".")[:2])
         defaults = self._owners[path].get("parameters", {})
         if self._settings.seed_is_given and type(defaults.get(name)) is int:
             return False
@@ -186,7 +192,8 @@ class SeedGuess:
             )
 
     def _expect_valid(self) -> None:
-        settings, first = self._settings, self.first
+        settings = self._settings
+        first = self.first
         if first and settings.seed_is_given and value_at(settings.parameters, first) is not None:
             raise ConfigurationError(
                 "experiment.seeds gives this parameter its values. Leave it out",

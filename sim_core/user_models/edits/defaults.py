@@ -48,7 +48,8 @@ def split(
         elif isinstance(value, dict) and value:
             recorded, rest = split(value, hidden, inner)
             if _count(recorded) > MAX_VALUES and len(json.dumps(recorded)) > MAX_CHARACTERS:
-                recorded, rest = {}, _names(value)
+                recorded = {}
+                rest = _names(value)
             defaults |= {name: recorded} if recorded else {}
             others |= {name: rest} if rest else {}
         elif _is_recorded(value, inner):

@@ -45,7 +45,9 @@ class Document(ABC):
     ) -> None:
         if not isinstance(values, dict):
             raise unreadable(name, "expected names with values at the top level")
-        self.name, self._text, self._values = name, text, values
+        self.name = name
+        self._text = text
+        self._values = values
         self._conflicts = conflicts or {}
         self.defaults, self.others = split(values, {*hidden, *self._conflicts})
 

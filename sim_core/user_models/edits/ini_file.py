@@ -83,14 +83,17 @@ class IniFile(Document):
         entries: list[Entry] = []
         indent = 0
         for line in LINE.finditer(body):
-            text, start = line[2], line.start(2)
+            text = line[2]
+            start = line.start(2)
             if entries and self._continues(entries[-1], is_deeper=len(line[1]) > indent):
-                last, more = entries[-1], _entry(text, 0, start)
+                last = entries[-1]
+                more = _entry(text, 0, start)
                 joined = f"{last.text}\n{more.text}"
                 begin = last.start - 1 if last.is_quoted else last.start  # with its opening quote
                 entries[-1] = Entry(joined, begin, start + len(text), False)
                 continue
-            entries, indent = [], len(line[1])
+            entries = []
+            indent = len(line[1])
             if text.startswith(("!", "//")):
                 continue
             if header := SECTION.fullmatch(text):

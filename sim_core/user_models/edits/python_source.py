@@ -37,7 +37,8 @@ class PythonSource(Document):
         values: Values = {}
         conflicts: dict[Path, str] = {}
         for constant in constants:
-            path, literal = tuple(constant["path"]), constant["literal"]
+            path = tuple(constant["path"])
+            literal = constant["literal"]
             value = COMPUTED if literal is None else ast.literal_eval(literal)
             (values.setdefault(path[0], {}) if len(path) > 1 else values)[path[-1]] = value
             for keys, conflict in constant.get("item_conflicts", ()):

@@ -20,7 +20,8 @@ class Template:
     """A text with fields. Other double braces, as in C's `{{1, 2}, {3, 4}}`, stay."""
 
     def __init__(self, name: str, content: bytes) -> None:
-        self.name, self._text = name, decoded(content)
+        self.name = name
+        self._text = decoded(content)
         names = (field["name"] for field in FIELD.finditer(self._text.body))
         self.fields: tuple[str, ...] = tuple(dict.fromkeys(names))
         if not self.fields:

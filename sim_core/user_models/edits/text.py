@@ -35,7 +35,8 @@ def spliced(text: str, replacements: Iterable[tuple[int, int, str]]) -> str:
     >>> spliced("a=1 b=2", [(6, 7, "4"), (2, 3, "30")])
     'a=30 b=4'
     """
-    parts, position = [], 0
+    parts = []
+    position = 0
     for start, end, new in sorted(replacements):
         parts += [text[position:start], new]
         position = end

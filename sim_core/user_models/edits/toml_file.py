@@ -55,8 +55,10 @@ class TomlFile(Document):
             table: Any = document
             plain = wanted
             for name in tables:
-                table, plain = table[name], plain[name]
-            table[key], plain[key] = _item(value, table[key]), value
+                table = table[name]
+                plain = plain[name]
+            table[key] = _item(value, table[key])
+            plain[key] = value
         body = document.as_string()
         if "\r\n" in self._text.body and not re.search("(?<!\r)\n", self._text.body):
             body = re.sub("\r?\n", "\r\n", body)  # tomlkit ends new lines with LF

@@ -34,7 +34,8 @@ from quorumlab.sim_core.user_models.edits.text import decoded, spliced
 from quorumlab.sim_core.user_models.model_process.calling.arguments import key_text
 
 STANDARD = "tag:yaml.org,2002:"
-MERGE, TUPLE = f"{STANDARD}merge", f"{STANDARD}python/tuple"
+MERGE = f"{STANDARD}merge"
+TUPLE = f"{STANDARD}python/tuple"
 COLON = re.compile(r"\s*:(?:(?:[ \t]+[&!|>]\S*)*(?P<comment>[ \t]+#[^\r\n]*))?")
 TWO_READINGS = re.compile(
     r"NO|YES|ON|OFF|[-+]?([1-9]\d*(:[0-5]?\d)+(\.\d*)?|0+([1-7]\d+|\d*[89]\d*)|0o[0-7]+)"
@@ -67,7 +68,8 @@ class Loader(yaml.SafeLoader):  # type: ignore[misc]
         """Compose a node. If it is a value of a mapping, `index` is the node of its key."""
         event = self.peek_event()
         node = super().compose_node(parent, index)
-        start, is_alias = event.start_mark.index, isinstance(event, yaml.AliasEvent)
+        start = event.start_mark.index
+        is_alias = isinstance(event, yaml.AliasEvent)
         is_block = isinstance(event, yaml.CollectionStartEvent) and not event.flow_style
         if not is_block:  # a block ends with its last value, and not at the next key
             end = (event if is_alias else node).end_mark.index
@@ -77,7 +79,8 @@ class Loader(yaml.SafeLoader):  # type: ignore[misc]
             before = f"&{event.anchor} " if event.anchor and not is_alias else ""
             before += "!!python/tuple " if node.tag == TUPLE else ""
             if is_block or start == self._end:
-                start, before = self.body.index(":", colon.start()) + 1, f" {before}"
+                start = self.body.index(":", colon.start()) + 1
+                before = f" {before}"
             is_replaced = colon["comment"] and start <= colon.start("comment") < self._end
             self.places[index] = Place(
                 start, self._end, before, colon["comment"] if is_replaced else ""
@@ -127,7 +130,8 @@ class YamlFile(Document):
             return
         for key, value in node.value:
             if key.tag == MERGE:  # a key before `<<` overrides what is merged
-                at, indent = key.start_mark.index, " " * key.start_mark.column
+                at = key.start_mark.index
+                indent = " " * key.start_mark.column
                 line_end = "\r\n" if "\r\n" in loader.body else "\n"
                 after = ", " if node.flow_style else line_end + indent
                 for merged in _merged_keys(value):

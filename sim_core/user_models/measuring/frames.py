@@ -35,11 +35,9 @@ class Frames:
 
     def __init__(self, subject: Subject, found: Mapping[str, Any]) -> None:
         """`found` is what the probe has answered."""
-        self._checkout, self._stdlib, self._home = (
-            subject.loaded.checkout,
-            f"{found['stdlib']}/",
-            found["home"],
-        )
+        self._checkout = subject.loaded.checkout
+        self._stdlib = f"{found['stdlib']}/"
+        self._home = found["home"]
         self._notebook: str = subject.request(0).get("notebook") or ""
         self._hide = subject.settings.hydra.job.without_secrets
         self._source = cache(self._read)
@@ -60,7 +58,8 @@ class Frames:
         return tuple(frame for frame, _ in groupby(frames))
 
     def _frame(self, file: str, line: int, name: str | None) -> Frame:
-        source, (shown, is_own) = self._source(file), self._shown(file)
+        source = self._source(file)
+        (shown, is_own) = self._shown(file)
         around = [full for lines, full in source.scopes if line in lines]
         if name is None or name in COMPREHENSIONS:
             function = around[-1] if around else name or TOP_LEVEL
@@ -73,7 +72,8 @@ class Frames:
 
     def _shown(self, file: str) -> tuple[str, bool]:
         """Return the short name of a file, and whether it is the user's."""
-        path, is_installed = self._checkout.original(Path(file)), LIBRARIES.match(file)
+        path = self._checkout.original(Path(file))
+        is_installed = LIBRARIES.match(file)
         if is_installed or (file.startswith(self._stdlib) and not self._is_in_copy(file)):
             name = file[is_installed.end() :] if is_installed else file.removeprefix(self._stdlib)
             return name, bool(self._home) and file.startswith(self._home)

@@ -9,7 +9,8 @@ from quorumlab.sim_core.user_models.script.main_function import (
     MainFunction,
 )
 
-BEGIN, END = "_clock.begin()", "_clock.end()"
+BEGIN = "_clock.begin()"
+END = "_clock.end()"
 
 
 class MeasuredMain(MainFunction):

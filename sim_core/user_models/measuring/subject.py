@@ -50,7 +50,8 @@ class _UnrecordedRun(ExternalRun):
         return super()._request(resume, saves=saves) | {"is_protected": self.is_protected}
 
     def _finish(self, done: Response) -> tuple[Details, Collected]:
-        checkout, paths = self._loaded.checkout, map(Path, done["opened"]["written"])
+        checkout = self._loaded.checkout
+        paths = map(Path, done["opened"]["written"])
         outside = (checkout.original(path) for path in paths if not checkout.is_private(path))
         self.written_outside = sorted(str(path) for path in outside if path.is_file())
         events = (event.partition(":") for event in done["opened"]["used"] or ())
@@ -139,11 +140,13 @@ class Subject:
         Raises:
             RunFailed: it has failed.
         """
-        (settings, replicate), spec = self._run(number), self.runs[0]
+        (settings, replicate) = self._run(number)
+        spec = self.runs[0]
         if keeps_all:
             collect = settings.collect.model_copy(update={"every": 1})
             settings = settings.model_copy(update={"collect": collect})
-        options, poll = ExecutionOptions(memory_mb=spec.memory_mb), self._limit(1)
+        options = ExecutionOptions(memory_mb=spec.memory_mb)
+        poll = self._limit(1)
         try:
             run = _UnrecordedRun(settings, replicate, options, is_dry=True, loaded=self.loaded)
             run.is_protected = is_protected
@@ -202,11 +205,13 @@ class Subject:
             RunFailed: the model has failed, or an argument cannot be written down.
         """
         if (number := number % len(self.runs)) not in self._scripts:
-            (settings, replicate), first = self._run(number), self.first_results
+            (settings, replicate) = self._run(number)
+            first = self.first_results
             mesa_seed = likely_mesa_seed(settings, replicate, self.loaded)
             names = [own_name(name) for name in first.results]
             found = Found(names, first.details.get("source"), mesa_seed)
-            request, steps = self.request(number), settings.simulation.steps
+            request = self.request(number)
+            steps = settings.simulation.steps
             spelled = spelling(request, self._ask)
             main = MeasuredMain(settings, self.loaded, request, spelled, found, steps)
             self._scripts[number] = written(main)

@@ -26,9 +26,12 @@ from quorumlab.sim_core.user_models.model_process.probe.runs import SCRIPT
 from quorumlab.sim_core.user_models.speed.stacks import Stack, Stacks, summed
 from quorumlab.sim_core.user_models.speed.timings import Timing
 
-WANTED_SAMPLES, MAX_PROCESSES = 400, 6
-MAX_RATE, MIN_RATE = 400, 10
-"""Samples a second."""
+WANTED_SAMPLES = 400
+MAX_PROCESSES = 6
+# Samples a second.
+MAX_RATE = 400
+MIN_RATE = 10
+
 SHORT_SECONDS = 0.5
 """A shorter run is repeated in its process, if that changes neither its results nor its time."""
 SMALLEST_SHARE = 1e-4
@@ -76,7 +79,8 @@ def _sampled(subject: Subject, number: int, timing: Timing) -> list[tuple[Stack,
     """Return the samples of one process that were taken in the model; None if py-spy gives none."""
     if (program := py_spy()) is None:
         return None
-    seconds, file = min(timing.first), subject.loaded.checkout.own_folder / "samples.json"
+    seconds = min(timing.first)
+    file = subject.loaded.checkout.own_folder / "samples.json"
     file.unlink(missing_ok=True)
     rate = round(min(MAX_RATE, max(MIN_RATE, 5 * WANTED_SAMPLES / seconds)))
     options = f"record --format speedscope --full-filenames --idle --rate {rate} --output".split()
@@ -91,7 +95,8 @@ def _sampled(subject: Subject, number: int, timing: Timing) -> list[tuple[Stack,
     )
     if "first" not in found or not file.is_file():
         return None
-    record, frames = json.loads(file.read_bytes()), Frames(subject, found)
+    record = json.loads(file.read_bytes())
+    frames = Frames(subject, found)
     places = [(each["file"], each["line"], each["name"]) for each in record["shared"]["frames"]]
     lines = lines_of_the_run(subject.script(number))
     starts = {(SCRIPT, line, "main") for line in lines}
@@ -107,7 +112,8 @@ def _after(stack: Sequence[Place], starts: set[Place]) -> Sequence[Place]:
 def _called(subject: Subject) -> Iterator[tuple[Stack, float]]:
     """Yield stacks from cProfile, which knows only pairs of calls. A caller's share stands for its path."""
     found = subject.probe(0, instrument="calls")
-    frames, calls = Frames(subject, found), {tuple(place): rest for place, *rest in found["calls"]}
+    frames = Frames(subject, found)
+    calls = {tuple(place): rest for place, *rest in found["calls"]}
     below: dict[Place | None, dict[Place, float]] = {}
     for place, (_, total, callers) in calls.items():
         for caller, seconds in callers:

@@ -48,7 +48,8 @@ def time_functions(subject: Subject, names: Sequence[str]) -> list[Timer]:
                 f"--time {shown(name)}: a generator or coroutine pauses, so its calls have no duration",
                 advice="Leave it out: the table of functions has its share of the time",
             )
-    frames, run = Frames(subject, found), Run(**found["first"])
+    frames = Frames(subject, found)
+    run = Run(**found["first"])
     share = run.undisturbed / run.wall if run.is_alone else 1.0
     return [
         Timer(

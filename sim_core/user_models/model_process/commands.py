@@ -95,7 +95,8 @@ def _formatted(field: str, form: str | None, values: Values) -> str:
 
 def _open_quote(command: str) -> str:
     """Return the quote or bracket that is open at the end of a shell command."""
-    opened, is_escaped = [""], False
+    opened = [""]
+    is_escaped = False
     for mark in re.findall(r"\$\(|.", command, re.DOTALL):
         inside = opened[-1]
         if is_escaped or (inside == "'" and mark != "'"):
@@ -134,7 +135,8 @@ class Command:
         Raises:
             Unusable: the command failed or reported no number.
         """
-        file, report = ResultFile.of(request["collect"]), Report()
+        file = ResultFile.of(request["collect"])
+        report = Report()
         patterns = request["collect"]["patterns"]
         command, variables = command_of(self.text, request)
         files.forget()
@@ -166,14 +168,17 @@ def _only_appended_to(command: str) -> list[Path]:
 def _run(command: str, variables: dict[str, str], report: Report) -> str:
     """Run a command, pass on what it prints, and return the end of that."""
     chunks: deque[bytes] = deque()
-    size = kept = 0
-    shell, environment = ["/bin/sh", "-c", command], {**os.environ, **variables}
+    size = 0
+    kept = 0
+    shell = ["/bin/sh", "-c", command]
+    environment = {**os.environ, **variables}
     with subprocess.Popen(shell, stdout=subprocess.PIPE, env=environment) as process:  # noqa: S603
         assert process.stdout is not None
         while chunk := os.read(process.stdout.fileno(), CHUNK_BYTES):
             sys.stderr.buffer.write(chunk)
             chunks.append(chunk)
-            size, kept = size + len(chunk), kept + len(chunk)
+            size = size + len(chunk)
+            kept = kept + len(chunk)
             while kept > MAX_BYTES:
                 kept -= len(chunks.popleft())
     if process.returncode != 0:
@@ -232,7 +237,8 @@ class Program:
             return
         if request["isolation"] == "process" or self._has_printed_more():
             self._stop()
-        report, is_done = Report(), False
+        report = Report()
+        is_done = False
         try:
             lines = self._ask(request)
             responses = (r for line in lines for r in _passed_on(line, request, report))
@@ -258,7 +264,8 @@ class Program:
             os.set_blocking(output.fileno(), True)
 
     def _ask(self, request: Request) -> Iterator[Line]:
-        is_new, has_answered = self.process is None, False
+        is_new = self.process is None
+        has_answered = False
         if self.process is None:
             pipe = subprocess.PIPE
             self.process = subprocess.Popen(shlex.split(self.text), stdin=pipe, stdout=pipe)  # noqa: S603

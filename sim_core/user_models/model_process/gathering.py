@@ -25,7 +25,8 @@ def gathered(responses: Iterable[Response]) -> Iterator[Response]:
     [{'step': 3, 'metrics': {'x': 0.0}, 'earlier': 'AAAAAAAAAAA='}]
     """
     held: Response = {}
-    earlier, due = array("d"), 0.0
+    earlier = array("d")
+    due = 0.0
     for response in responses:
         if "step" in response:
             note_step(response["step"])
@@ -37,7 +38,8 @@ def gathered(responses: Iterable[Response]) -> Iterator[Response]:
         held = response
         if not is_step or time.monotonic() >= due:
             yield _with_earlier(held, earlier)
-            held, due = {}, time.monotonic() + GATHERING_SECONDS
+            held = {}
+            due = time.monotonic() + GATHERING_SECONDS
     if held:
         yield _with_earlier(held, earlier)
 

@@ -73,12 +73,15 @@ def _expect_known_structure(numba: Any) -> None:
 
     Numba seeds a spare block of memory, which shows each field and where the structure ends.
     """
-    ctypes, library = importlib.import_module("ctypes"), numba._helperlib  # noqa: SLF001
+    ctypes = importlib.import_module("ctypes")
+    library = numba._helperlib  # noqa: SLF001
     blank = b"\xff" * 8 * NUMBA_STATE_BYTES
     block = ctypes.create_string_buffer(blank, len(blank))
     library.rnd_seed(ctypes.addressof(block), 1)
     index, words = library.rnd_get_state(ctypes.addressof(block))
-    has_normal, normal, is_seeded = 0, 0.0, 1
+    has_normal = 0
+    normal = 0.0
+    is_seeded = 1
     fields = struct.pack(f"i{len(words)}Iidi", index, *words, has_normal, normal, is_seeded)
     if block.raw != fields + blank[NUMBA_STATE_BYTES:]:
         raise Unusable(

@@ -25,7 +25,9 @@ def when_imported(name: str, action: Callable[[Any], object]) -> None:
 
 class _Finder:
     def __init__(self, name: str, action: Callable[[Any], object]) -> None:
-        self.name, self.action, self.is_searching = name, action, False
+        self.name = name
+        self.action = action
+        self.is_searching = False
 
     def find_spec(self, name: str, *_: Any, **__: Any) -> ModuleSpec | None:
         if name != self.name or self.is_searching:

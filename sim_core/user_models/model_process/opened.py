@@ -79,7 +79,8 @@ def install() -> None:
     _watch.install()
     SearchWatch(_watch.note, _watch.may_be_of_project).install()
     if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
-        accessor.stat, accessor.lstat = os.stat, os.lstat
+        accessor.stat = os.stat
+        accessor.lstat = os.lstat
     globber = getattr(sys.modules.get("glob"), "_StringGlobber", None)
     if hasattr(globber, "lstat"):  # Python 3.13
         globber.lstat = staticmethod(os.lstat)  # type: ignore[union-attr]
@@ -89,7 +90,8 @@ def begin() -> None:
     """Make this the process of a new run. What the model's import has opened still counts."""
     if stat(_watch.journal).st_size:
         os.truncate(_watch.journal, 0)
-    _watch.pid, _watch.position = os.getpid(), 0
+    _watch.pid = os.getpid()
+    _watch.position = 0
 
 
 def move(moved: Callable[[str], str]) -> None:
@@ -153,7 +155,8 @@ def report() -> dict[str, Any]:
 @contextmanager
 def unnoticed() -> Iterator[None]:
     """Leave out what a block opens."""
-    was_paused, _watch.is_paused = _watch.is_paused, True
+    was_paused = _watch.is_paused
+    _watch.is_paused = True
     try:
         yield
     finally:

@@ -17,7 +17,8 @@ from pathlib import Path
 
 POSITION = "QUORUMLAB_POSITION"
 """The variable with the folder of both files. `startup/sitecustomize.py` reads it too."""
-STEP, STACK = "step", "stack"
+STEP = "step"
+STACK = "stack"
 STEP_BYTES = 8
 STACK_SIGNAL = signal.SIGURG
 """A process without a handler ignores it."""

@@ -44,7 +44,8 @@ class Line(NamedTuple):
 
 def request_line(request: Request) -> Iterator[bytes]:
     """Yield the line for a request in pieces."""
-    told, resume = {key: request.get(key) for key in REQUEST_KEYS}, request["resume"]
+    told = {key: request.get(key) for key in REQUEST_KEYS}
+    resume = request["resume"]
     if resume is None or "file" not in resume:
         yield valid_json(told).encode() + b"\n"
         return
@@ -68,8 +69,11 @@ def read_line(output: IO[bytes]) -> Line | None:
         return Line(text) if text else None
     if (begin := _begin_of_checkpoint(text)) is None:
         return Line(text + output.readline(MAX_LINE_BYTES))
-    value, writer = _Base64Value(text[begin:], output), StateWriter()
-    pieces, small, obstacle = value.pieces(), None, None
+    value = _Base64Value(text[begin:], output)
+    writer = StateWriter()
+    pieces = value.pieces()
+    small = None
+    obstacle = None
     try:
         for piece in pieces:
             writer.write(piece)
@@ -97,7 +101,8 @@ class _Base64Value:
     """A string in JSON, whose beginning has been read. Libraries escape `/`, `+`, `=` and line ends."""
 
     def __init__(self, beginning: bytes, output: IO[bytes]) -> None:
-        self._beginning, self._output = beginning, output
+        self._beginning = beginning
+        self._output = output
         self.rest_of_line = b""
         """From the closing quote on, once all pieces are read."""
 

@@ -95,9 +95,11 @@ class PythonModel:
     """A function or class, named as `FILE.py:NAME` or `MODULE:NAME`."""
 
     def __init__(self, target: str) -> None:
-        self.target, self.folder = target, Path.cwd()
+        self.target = target
+        self.folder = Path.cwd()
         self.location, self.name = parts_of(target) or ("", "")
-        self.module_name = self.import_root = ""
+        self.module_name = ""
+        self.import_root = ""
         self.module: Any = None
         """The import that runs may share."""
         self.seeds = Seeds()
@@ -108,7 +110,8 @@ class PythonModel:
     def _load(self) -> Any:
         watch_indexes()
         if not self.module_name:
-            self.module_name, self.import_root = locate(self.location), sys.path[0]
+            self.module_name = locate(self.location)
+            self.import_root = sys.path[0]
             self.before_import(self.location)
         return load(self.location, self.module_name)
 
@@ -117,10 +120,12 @@ class PythonModel:
 
         What is under `known` comes back with each request, because a fresh interpreter needs it.
         """
-        sockets, earlier = forking.sockets(), dict(sys.modules)
+        sockets = forking.sockets()
+        earlier = dict(sys.modules)
         with ImportWatch() as watch:
             self.module = self._load()
-        own, used = own_modules(self.module_name), self.seeds.used()
+        own = own_modules(self.module_name)
+        used = self.seeds.used()
         has_state = bool(watch.makers & own.keys()) or watch.has_open_files()
         factory, method = named_in(self.module, self.name)
         try:
@@ -175,7 +180,8 @@ class PythonModel:
     def _prepare(self, request: Request) -> Function:
         """Seed the generators, and import the model if this run cannot use an earlier import."""
         self.seeds.start(request)
-        known, key = request["known"], (request["binding"]["kind"], request["binding"]["method"])
+        known = request["known"]
+        key = (request["binding"]["kind"], request["binding"]["method"])
         may_share = known["is_shared"] or request["isolation"] == "none"
         if self.module is not None and may_share and not request["has_edits"]:
             return self._adapter(key)
@@ -252,7 +258,8 @@ class PythonModel:
 
     def _run(self, adapter: Function, given: Values, request: Request) -> Iterator[Response]:
         """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
-        collect, printed_from = request["collect"], os.fstat(PRINTED).st_size
+        collect = request["collect"]
+        printed_from = os.fstat(PRINTED).st_size
         file = ResultFile.of(collect)
         end: Response = {"isolation_seconds": time.time() - request["sent_at"]}
         reporters = self._reporters(request)
@@ -265,7 +272,8 @@ class PythonModel:
                 end["changed"] = started.changed
             if not started.length:
                 reporters.call(started.model)
-            report, metrics = started.report, started.final()
+            report = started.report
+            metrics = started.final()
             keep(report, started.tables())
             end |= {"length": started.length, "is_running": started.would_go_on(request["steps"])}
             end["last_collected"] = started.last_collected(metrics)
@@ -354,7 +362,8 @@ class PythonModel:
 
         factories = [adapter.factory, *([adapter.function] if isinstance(adapter, Method) else [])]
         speller = Speller(sys.modules[self.module_name], factories, request["taken"])
-        given, code = with_seeds(request["parameters"], request["seeds"], speller.make), Values()
+        given = with_seeds(request["parameters"], request["seeds"], speller.make)
+        code = Values()
         if isinstance(adapter, HydraApp):
             code = {
                 "app": speller.text(adapter.factory),
@@ -401,10 +410,12 @@ class PythonModel:
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error
 
     def _wrapper(self, reason: str) -> str:
-        name, module = self.name.split(".")[0], sys.modules[self.module_name]
+        name = self.name.split(".")[0]
+        module = sys.modules[self.module_name]
         named = getattr(module, name)
         found = describe(parameters_of(named) if callable(named) else {})
-        needed, defaults = found["needed"], found["parameters"]
+        needed = found["needed"]
+        defaults = found["parameters"]
         arguments = ", ".join(f"{each}={each}" for each in (*needed, *defaults))
         root = Path(sys.path[0])
         return WRAPPER.format(

@@ -47,14 +47,16 @@ class PythonScript:
     """A file that ends in `.py` or `.ipynb`. quorumlab edits its constants before each run."""
 
     def __init__(self, target: str) -> None:
-        self.target, self.folder = target, Path.cwd()
+        self.target = target
+        self.folder = Path.cwd()
         self.file = Path(target).absolute()
         self.seeds = Seeds()
         self._own_main = sys.modules["__main__"]  # keeps it alive when a run replaces it
 
     def describe(self, *, may_import: bool) -> Description:
         """Return the script's constants. Import the libraries at its top, so that forks have them."""
-        content, sockets = self.file.read_bytes(), forking.sockets()
+        content = self.file.read_bytes()
+        sockets = forking.sockets()
         is_notebook = self.file.suffix == ".ipynb"
         source = python_of(content, self.target) if is_notebook else _decoded(content)
         constants = find_constants(source, self.target)
@@ -82,7 +84,8 @@ class PythonScript:
         Raises:
             Unusable: it reported no number.
         """
-        collect, report = request["collect"], Report()
+        collect = request["collect"]
+        report = Report()
         os.chdir(self.folder)
         file = ResultFile.of(collect)
         printed_from = os.fstat(PRINTED).st_size
@@ -103,7 +106,8 @@ class PythonScript:
             computed = _computed_numbers(module, request["constants"])
             advice = _about_dictionaries(module)
             if computed:
-                metrics, source = report.flatten(computed), "held"
+                metrics = report.flatten(computed)
+                source = "held"
                 report.warn(FROM_VARIABLES | {"advice": advice or FROM_VARIABLES["advice"]})
             elif advice:
                 raise Unusable(f"{self.target} reported no number. {advice}")

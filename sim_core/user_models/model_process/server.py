@@ -66,13 +66,17 @@ from .python_model import PythonModel
 from .target import Target
 from .watcher import exit_like, start_watcher
 
-ANSWERED, ALMOST_ANSWERED = 117, 118
-"""Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0."""
+# Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0.
+ANSWERED = 117
+ALMOST_ANSWERED = 118
+
 OWN_FILES = 4
 """Standard output and error, which go to a file, and the two of `position`."""
-ONCE, UNLOADED = "--once", "--unloaded"
-"""The modes of an interpreter that has replaced another: it answers one request, or it serves without
-importing the model."""
+# The modes of an interpreter that has replaced another: it answers one request, or it serves
+# without importing the model.
+ONCE = "--once"
+UNLOADED = "--unloaded"
+
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
@@ -81,7 +85,8 @@ def main(target: str, mode: str = "") -> None:
     if not mode:
         start_watcher()
     # The pipes get other descriptors, so that the model cannot print into or read from them.
-    responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
+    responses = os.fdopen(os.dup(1), "wb")
+    requests = os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     if not os.environ.get("PYTHONBREAKPOINT"):
@@ -221,7 +226,8 @@ def answer_and_stay(model: Target, request: Request, responses: IO[bytes]) -> Re
 
 def answer(model: Target, request: Request, responses: IO[bytes]) -> Response:
     """Send all responses to a request but the last, and return that."""
-    used, last = cpu_seconds(), Response()
+    used = cpu_seconds()
+    last = Response()
     opened.begin()
     try:
         for last in (

@@ -63,12 +63,16 @@ class SharedImport:
         reply: Callable[[Response], None],
     ) -> None:
         """`streams` are the requests and the responses. `reply` sends one, and awaits the next request."""
-        self._address, self._model, self._streams, self._reply = address, model, streams, reply
+        self._address = address
+        self._model = model
+        self._streams = streams
+        self._reply = reply
 
     def pause(self, location: str) -> None:
         """Import the libraries. Return in each fork; or in this process, if it cannot be a server."""
         statements = _statements(location)
-        began, before = time.time(), _State()
+        began = time.time()
+        before = _State()
         exec("\n".join(statements), {"__name__": "libraries"})  # noqa: S102 - the model's own
         obstacle = _obstacle(before) if statements else "it begins with no well-known library"
         listener = None if obstacle else _listen(self._address)
@@ -88,7 +92,8 @@ class SharedImport:
 
     def _move(self, order: dict[str, Any], files: list[int]) -> None:
         """Become the process that the client would have started in its copy."""
-        old, new = copy()["top"], order["top"]
+        old = copy()["top"]
+        new = order["top"]
 
         def moved(text: str) -> str:
             return text.replace(old, new)
@@ -105,7 +110,8 @@ class SharedImport:
         os.chdir(moved(str(Path.cwd())))
         os.nice(max(0, order["nice"] - os.nice(0)))
         self._take_streams(files)
-        sys.path[:], sys.argv = map(moved, sys.path), list(map(moved, sys.argv))
+        sys.path[:] = map(moved, sys.path)
+        sys.argv = list(map(moved, sys.argv))
         for folder in [folder for folder in sys.path_importer_cache if folder.startswith(old)]:
             del sys.path_importer_cache[folder]
         if processes := sys.modules.get("multiprocessing.process"):
@@ -137,7 +143,8 @@ class _State:
 
     def __init__(self) -> None:
         self.files = forking.descriptors(lambda _: True)
-        self.sockets, self.read = forking.sockets(), set(opened.report()["read"])
+        self.sockets = forking.sockets()
+        self.read = set(opened.report()["read"])
 
 
 def _statements(location: str) -> list[str]:
@@ -159,7 +166,8 @@ def _brings_others(statement: str) -> bool:
 
 def _obstacle(before: _State) -> str | None:
     """Return why forks of this process would differ from new processes, or None."""
-    top, report = copy()["top"], opened.report()
+    top = copy()["top"]
+    report = opened.report()
     new_reads = report["read"].keys() - before.read
     if report["written"] or any(path.startswith(top) for path in new_reads):
         return "a library writes a file, or reads one of the project"  # such as matplotlibrc

@@ -24,7 +24,8 @@ class Target:
     """A user's model. Making this loads nothing."""
 
     def __init__(self, text: str) -> None:
-        self.text, self.folder = text, Path.cwd()
+        self.text = text
+        self.folder = Path.cwd()
         self.python: PythonModel | PythonScript | None = None
         if parts_of(text) is not None:
             self.python = PythonModel(text)
@@ -39,7 +40,8 @@ class Target:
         python = self.python
         self.text = python.target = moved(self.text)
         self.folder = python.folder = Path.cwd()
-        python.location, python.import_root = moved(python.location), moved(python.import_root)
+        python.location = moved(python.location)
+        python.import_root = moved(python.import_root)
 
     @cached_property
     def late_imports(self) -> LateImports:

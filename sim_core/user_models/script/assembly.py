@@ -122,7 +122,9 @@ def _is_standard(node: ast.ImportFrom) -> bool:
 
 def _globals_in(tree: ast.AST) -> set[str]:
     """Return the names that code needs from its module. Annotations are never evaluated."""
-    used, own, pending = set[str](), set[str](), [tree]
+    used = set[str]()
+    own = set[str]()
+    pending = [tree]
     while pending:
         node = pending.pop()
         if isinstance(node, ast.Name):
@@ -147,7 +149,8 @@ def assembled(heading: str, constants: Sequence[str], body: Sequence[str]) -> st
     """Return a script whose main function has these lines."""
     main = "def main():\n" + indent("\n".join(body), "    ")
     known: dict[str, Definition] = {}
-    used, pending = set[str](), _globals_in(ast.parse(main))
+    used = set[str]()
+    pending = _globals_in(ast.parse(main))
     while pending:
         used |= pending
         for name in pending:

@@ -102,7 +102,8 @@ class MainFunction:
 
     def _load_and_seed(self) -> Lines:
         """Yield the lines that import the model and seed the global generators."""
-        spelled, seeds = self.spelled, self._derived_seeds()
+        spelled = self.spelled
+        seeds = self._derived_seeds()
         if not self.request["is_seed_passed"]:
             seeds |= {name: self.request["seed"] for name in seeds if name in PLAIN}
         imports = [f"import {name}" for name in seeds if name not in ("random", "numba")]
@@ -126,7 +127,8 @@ class MainFunction:
 
     def _derived_seeds(self) -> dict[str, int]:
         """Return the seed of each global generator, for a run whose own seed goes elsewhere."""
-        description, seed = self.loaded.description, self.request["seed"]
+        description = self.loaded.description
+        seed = self.request["seed"]
         names = ["random"]
         if description["may_use_numpy"]:
             names.append("numpy.random")
@@ -137,7 +139,8 @@ class MainFunction:
 
     def _seed_mesa(self) -> Lines:
         """Yield the lines that seed the Mesa models which get no seed from the user's code."""
-        first_seed, seed = self.found.mesa_seed, self.request["seed"]
+        first_seed = self.found.mesa_seed
+        seed = self.request["seed"]
         if first_seed is None:
             return
         if first_seed != seed or self.request["seeding"] == "shared":
@@ -183,7 +186,8 @@ class MainFunction:
         yield "report(METRICS, result['metrics'], {'result': result['metrics']})"
 
     def _script(self) -> Lines:
-        collect, arguments = self.settings.collect, [repr(self.settings.program)]
+        collect = self.settings.collect
+        arguments = [repr(self.settings.program)]
         if self.request["notebook"]:
             arguments.append("NOTEBOOK")
         yield "with capturing() as printed:"
@@ -195,7 +199,8 @@ class MainFunction:
 
     def _call(self) -> Lines:
         """Yield the lines of a model that does a whole run in one call."""
-        binding, spelled = binding_of(self.settings), self.spelled
+        binding = binding_of(self.settings)
+        spelled = self.spelled
         if binding.kind == "hydra":
             calls = [f"result = run_hydra({spelled['app']}, {spelled['overrides']!r})"]
         elif binding.method:
@@ -259,7 +264,8 @@ class MainFunction:
 
     def _steps_with_metrics(self, step: str) -> Lines:
         """Yield the loop of a model that has a method `metrics()`."""
-        reads, places = ["result = model.metrics()"], [*IN_RESULT]
+        reads = ["result = model.metrics()"]
+        places = [*IN_RESULT]
         if self.settings.collect.attributes:
             reads += self._read_named()
             places.append("named")
@@ -272,7 +278,8 @@ class MainFunction:
 
     def _steps_without_metrics(self, step: str) -> Lines:
         """Yield the loop of a model whose values are in collectors, attributes or what `step()` returns."""
-        binding, reads = binding_of(self.settings), self._read_named()
+        binding = binding_of(self.settings)
+        reads = self._read_named()
         places = ["*collected(model)", "getattr(model, 'metrics', None)", "result"]
         if reads:
             places.append("named")

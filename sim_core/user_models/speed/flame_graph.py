@@ -14,11 +14,17 @@ from quorumlab.sim_core.user_models.speed.stacks import Frame, Stacks, summed
 
 FLAME_GRAPH = "flamegraph.svg"
 """Its name in the folder of a profile."""
-WIDTH, MARGIN, TOP, ROW = 1200, 10, 56, 20
+WIDTH = 1200
+MARGIN = 10
+TOP = 56
+ROW = 20
 LETTER = 7.3
 """The width of a letter, in pixels."""
-NARROWEST, MAX_DEPTH = 1.0, 60
-OWN, LIBRARY, INK = "#f6b26b", "#b9d7ea", "#1f2328"
+NARROWEST = 1.0
+MAX_DEPTH = 60
+OWN = "#f6b26b"
+LIBRARY = "#b9d7ea"
+INK = "#1f2328"
 
 
 class Bar(NamedTuple):
@@ -48,7 +54,9 @@ def flame_graph(stacks: Stacks, title: str, in_words: Callable[[float], str]) ->
         f'<text x="{MARGIN}" y="42">{legend}</text>',
     ]
     for frame, depth, start, weight in bars:
-        x, y, width = MARGIN + start * scale, TOP + depth * ROW, weight * scale
+        x = MARGIN + start * scale
+        y = TOP + depth * ROW
+        width = weight * scale
         about = f"{frame.function} ({frame.place}): {in_words(weight)}"
         label = _fitting([about, f"{frame.function}: {in_words(weight)}", frame.function], width)
         parts.append(

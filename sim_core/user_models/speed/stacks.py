@@ -64,7 +64,8 @@ def holders(stacks: Stacks) -> list[Share]:
 
 def library_calls(stacks: Stacks) -> list[Share]:
     """Return the functions of libraries that the user's code calls, the heaviest first."""
-    own, total = defaultdict[Frame, float](float), defaultdict[Frame, float](float)
+    own = defaultdict[Frame, float](float)
+    total = defaultdict[Frame, float](float)
     for stack, weight in stacks.items():
         called = [b.whole for a, b in pairwise(stack) if a.is_own and not b.is_own]
         _add(total, set(called), weight)
@@ -73,7 +74,8 @@ def library_calls(stacks: Stacks) -> list[Share]:
 
 
 def _shares(stacks: Stacks, frames_of: Callable[[Stack], Iterator[Frame]]) -> list[Share]:
-    own, total = defaultdict[Frame, float](float), defaultdict[Frame, float](float)
+    own = defaultdict[Frame, float](float)
+    total = defaultdict[Frame, float](float)
     for stack, weight in stacks.items():
         frames = list(frames_of(stack))
         _add(total, set(frames), weight)

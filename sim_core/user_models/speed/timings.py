@@ -30,8 +30,10 @@ from statistics import median
 
 QUICK_SECONDS = 0.01
 """A single run that is shorter is mostly noise."""
-WARM_UP_SHARE, WARM_UP_SECONDS = 0.15, 0.001
-"""A smaller warm-up, as a share of a run or in seconds, cannot be told from noise."""
+# A smaller warm-up, as a share of a run or in seconds, cannot be told from noise.
+WARM_UP_SHARE = 0.15
+WARM_UP_SECONDS = 0.001
+
 OTHERS_SHARE = 0.05
 N_TRIED_TWICE = 3
 """This many samples always try a second run. Later samples do so only if the warm times are used."""

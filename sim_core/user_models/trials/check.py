@@ -63,8 +63,10 @@ UNCHECKED = Doubt(
     "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
     advice="To repeat a whole run: quorumlab replay RUN",
 )
-OWN_WAY_TIMES, OWN_WAY_SECONDS = 20, 0.5
-"""A model's own way may take this many times as long as its run, and at least this long."""
+# A model's own way may take this many times as long as its run, and at least this long.
+OWN_WAY_TIMES = 20
+OWN_WAY_SECONDS = 0.5
+
 STEP = "the step"
 """Key of a step's number among its metrics."""
 SHOWN = 3
@@ -83,10 +85,13 @@ class Check:
     ) -> None:
         """A resumed run passes its first steps from before its checkpoint."""
         self._change_step = settings.intervention.get("step")
-        self._settings, self._replicate, self._loaded = settings, replicate, loaded
+        self._settings = settings
+        self._replicate = replicate
+        self._loaded = loaded
         self._binding = binding_of(settings)
         self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
-        self._began, self._is_whole = time.monotonic(), not earlier
+        self._began = time.monotonic()
+        self._is_whole = not earlier
         self._is_resumed = bool(earlier)
 
     def note(self, response: Response) -> None:
@@ -133,7 +138,8 @@ class Check:
         has_only_categories = not done["metrics"] and bool(done.get("categories"))
         try:
             if has_only_categories:
-                differences, compared = self._other_categories(done, ask), set[str]()
+                differences = self._other_categories(done, ask)
+                compared = set[str]()
             else:
                 differences, compared = self._compare(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
@@ -167,7 +173,8 @@ class Check:
 
     def _repeat(self, done: Response, ask: Ask) -> list[Response]:
         """Return the steps and the results of the script."""
-        settings, loaded = self._settings, self._loaded
+        settings = self._settings
+        loaded = self._loaded
         request = prepared_request(settings, self._replicate, loaded)
         request |= {"isolation": "fork", "edits": {}}  # the script makes its own
         if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
@@ -182,7 +189,8 @@ class Check:
     def _compare(self, done: Response, responses: list[Response]) -> tuple[Differences, set[str]]:
         """Return the differences at the end, or else in the first step with any; and what was compared."""
         *steps, last = responses
-        found, compared = Differences(), set[str]()
+        found = Differences()
+        compared = set[str]()
         if self._is_whole:
             found = _differing(done["metrics"], last["metrics"], done["metrics"])
             means = _means(done)
@@ -196,10 +204,12 @@ class Check:
             return found, compared  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
         for response in steps:
-            number, theirs = response["step"], response["metrics"]
+            number = response["step"]
+            theirs = response["metrics"]
             if self._binding.read_again and number - 1 == self._change_step:
                 continue  # that row of Mesa's table is from between the change and its step
-            ours, before = own.get(number, {}), own.get(number - 1, {})
+            ours = own.get(number, {})
+            before = own.get(number - 1, {})
             differing = _differing(ours, theirs, ours.keys() & done["metrics"].keys())
             if self._binding.read_again:  # the script shows Mesa's table, which is a step behind
                 differing = _differing(before, theirs, differing.keys() & before.keys())
@@ -211,8 +221,11 @@ class Check:
 
     def _by_own_way(self, done: Response, ask: Ask, seconds: float) -> Doubt | None:
         """Return a warning, unless the class's own method gives the run's numbers."""
-        settings, loaded, method = self._settings, self._loaded, self._binding.own_way
-        steps, choice = settings.simulation.steps, own_way_advice(settings.program, str(method))
+        settings = self._settings
+        loaded = self._loaded
+        method = self._binding.own_way
+        steps = settings.simulation.steps
+        choice = own_way_advice(settings.program, str(method))
         is_declared = "steps" not in self._binding.guessed
         signature = loaded.description["signatures"][str(method)]["of_method"]
         arguments = dict.fromkeys(_step_counts(signature, is_declared=is_declared), steps)

@@ -56,7 +56,8 @@ def trial_of(
     """Return the clear trial of a model's version, or else try these settings with a first binding."""
     from quorumlab.sim_core.user_models.reuse import stored_trials  # workers need no database
 
-    version, program = loaded.checkout.version, name_of(settings.program)
+    version = loaded.checkout.version
+    program = name_of(settings.program)
 
     def earlier() -> dict[str, FirstLook]:
         stored = map(FirstLook.model_validate, stored_trials(version, program))
@@ -114,7 +115,9 @@ def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> 
 def _try_out(
     settings: ExternalSettings, loaded: LoadedModel, experiment: Mapping[str, Any]
 ) -> FirstLook:
-    began, has_told, limits = time.monotonic(), False, experiment.get("limits") or {}
+    began = time.monotonic()
+    has_told = False
+    limits = experiment.get("limits") or {}
 
     def poll() -> None:
         nonlocal has_told

@@ -52,7 +52,8 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
     Raises:
         ConfigurationError: it does not.
     """
-    binding, name = binding_of(settings), name_of(settings.program)
+    binding = binding_of(settings)
+    name = name_of(settings.program)
     if not settings.intervention:
         return
     if not (binding.is_stepwise and binding.is_python):
@@ -64,7 +65,8 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
             f"quorumlab does not step {name}, so it cannot change it in mid-run. {advice}",
             key=SECTION,
         )
-    step, steps = settings.intervention[STEP], settings.simulation.steps
+    step = settings.intervention[STEP]
+    steps = settings.simulation.steps
     if "steps" in binding.guessed and isinstance(step, int) and step >= steps:
         raise ConfigurationError(
             f"intervention.step={step}, but runs end after {steps} steps, the default. Set simulation.steps",

@@ -24,7 +24,8 @@ class ExternalRecording(Recording):
 
     def may_have_tables(self, settings: ExternalSettings) -> bool:
         """Return whether the model has collectors, or the user asks for agents."""
-        binding, collect = settings.binding, settings.collect
+        binding = settings.binding
+        collect = settings.collect
         if binding is None or binding.kind != "steps":
             return False
         is_asked = collect.every or any("agents." in name for name in collect.attributes)
@@ -34,7 +35,8 @@ class ExternalRecording(Recording):
         self, settings: ExternalSettings, poll: Callable[[], None]
     ) -> TableSizes | None:
         """Take the last collection of a few steps for a typical one."""
-        loaded, every = loaded_model_of(settings), settings.collect.every
+        loaded = loaded_model_of(settings)
+        every = settings.collect.every
         described(loaded)
         try:
             sample = first_steps("sample", settings, loaded, poll)
@@ -44,7 +46,9 @@ class ExternalRecording(Recording):
             return None
         times = settings.simulation.steps / max(1, sample["length"])
         n_collections = 1 + times * min(sample["collections"], sample["length"])
-        sizes, sent, shortened = np.zeros(3), 0.0, []
+        sizes = np.zeros(3)
+        sent = 0.0
+        shortened = []
         for name, table in sample["records"].items():
             fixed, each, sent_of_each = _bytes_of(table)
             if table["last_step"] is None:

@@ -57,7 +57,8 @@ if TYPE_CHECKING:
     from mlflow import MlflowClient
     from mlflow.entities import RunInfo
 
-POINTS_AT_FIRST, POINTS_AT_ONCE = 50, 10
+POINTS_AT_FIRST = 50
+POINTS_AT_ONCE = 10
 """Points in the first update and in each later one. MLflow needs a request for each."""
 WHOLE = -1
 """Stands for the experiment's own run among the indexes of points."""
@@ -76,7 +77,9 @@ class Display:
 
     def __init__(self, tally: Tally, tracking: TrackingConfig, reminder: Path) -> None:
         """Begin with nothing sent."""
-        self._tally, self._tracking, self._reminder = tally, tracking, reminder
+        self._tally = tally
+        self._tracking = tracking
+        self._reminder = reminder
         self._workspace = tally.ledger.workspace
         self._place: _Place | None = None
         self._runs: dict[int, RunInfo] = {}
@@ -152,7 +155,8 @@ class Display:
         return sorted(due[: POINTS_AT_ONCE if self._sent else POINTS_AT_FIRST])
 
     def _look(self, client: MlflowClient) -> _Place:
-        ledger, workspace = self._tally.ledger, self._workspace
+        ledger = self._tally.ledger
+        workspace = self._workspace
         experiment = find_experiment(ledger, self._tally.name)
         owner = owner_of(ledger, experiment, self._tracking, workspace)
         group = provide_group(client, self._tracking, owner)
@@ -190,7 +194,8 @@ class Display:
         error = next((point.error for point in points if point.error), "")
         if error and run.run_id not in self._explained:
             self._explain(client, place, run.run_id, self._outline(index), error)
-        self._runs[index], self._sent[index] = run, values
+        self._runs[index] = run
+        self._sent[index] = values
         self._waiting.pop(index, None)
 
     def _explain(
@@ -229,7 +234,8 @@ def end_runs(ledger: Ledger, file: Path) -> None:
     Raises:
         QuorumlabError: MLflow cannot be reached from here, or the file is damaged.
     """
-    reminder, workspace = Reminder.read(file), ledger.workspace
+    reminder = Reminder.read(file)
+    workspace = ledger.workspace
     if reminder is not None and reminder.belongs_to(workspace):
         tracking = reminder.same_tracking(workspace)
         with mlflow_client(tracking, workspace, MlflowUnwatched) as client:

@@ -49,7 +49,9 @@ class Tally:
 
     def __init__(self, ledger: Ledger, name: str, *, has_means: bool) -> None:
         """Begin with nothing read."""
-        self.ledger, self.name, self.has_means = ledger, name, has_means
+        self.ledger = ledger
+        self.name = name
+        self.has_means = has_means
         self.points: dict[int, PointTally] = {}
         self.states = Counter[str]()
         self._state_of: dict[str, str] = {}
@@ -70,7 +72,8 @@ class Tally:
             self._read([key for key in keys if self._state_of.get(key) != State.FINISHED])
         self._unread.clear()
         self._has_read_all = bool(self._state_of)
-        ended, self._ended = self._ended, set()
+        ended = self._ended
+        self._ended = set()
         return sorted(ended)
 
     def _read(self, keys: Sequence[str]) -> None:
@@ -100,7 +103,8 @@ class Tally:
         return self.has_means and row.point < MAX_POINTS and row.state == State.FINISHED
 
     def _count(self, row: RunRow) -> None:
-        point, before = self.points[row.point], self._state_of.get(row.run_key)
+        point = self.points[row.point]
+        before = self._state_of.get(row.run_key)
         for states in (self.states, point.states):
             states[row.state] += 1
             if before is not None:

@@ -37,10 +37,12 @@ class _Changes:
     """Stands in for a listener, and keeps the keys of the runs that are planned or have ended."""
 
     def __init__(self, listener: ProgressListener) -> None:
-        self._listener, self._keys = listener, deque[str]()
+        self._listener = listener
+        self._keys = deque[str]()
         self._n_replicates: dict[int, int] | None = None
         """The number of each point's replicates in the plan of the last round."""
-        self.n_planned = self.n_points = 0
+        self.n_planned = 0
+        self.n_points = 0
         self.has_simulated = False
 
     def __getattr__(self, name: str) -> Any:
@@ -77,7 +79,8 @@ class LiveUpdates:
     def __init__(self, session: Session) -> None:
         """Start nothing yet."""
         self._session = session
-        self._stopped, self._starting = threading.Event(), threading.Lock()
+        self._stopped = threading.Event()
+        self._starting = threading.Lock()
         self._reminder: BinaryIO | None = None
         self._messenger: Messenger | None = None
 
@@ -136,7 +139,8 @@ class LiveUpdates:
                 self._stopped.set()
 
     def _send(self, changes: _Changes) -> None:
-        session, has_failed = self._session, False
+        session = self._session
+        has_failed = False
         try:
             while not self._stopped.wait(EVERY_SECONDS) and (messenger := self._start()):
                 update = Update(

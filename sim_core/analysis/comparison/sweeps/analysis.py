@@ -51,13 +51,16 @@ def sweep_of(
         return None
     if not layout.is_grid and not find_spec("sklearn"):  # scikit-learn is part of `quorumlab[all]`
         return None
-    grid, responses, skipped = Grid(layout), list[Response](), []
+    grid = Grid(layout)
+    responses = list[Response]()
+    skipped = []
     for column in columns:
         runs = np.concatenate([*column.finite.values()])
         if is_constant(runs):
             responses.append(Response(column, tuple(_absent(layout, column)), float(runs[0])))
             continue
-        surface = fit = None
+        surface = None
+        fit = None
         blocks: list[Block] = []
         effects: list[FactorEffect] = []
         if layout.is_grid:
@@ -114,7 +117,8 @@ def _without_idle_groups(response: Response) -> Response:
     """Drop the two groups of an outcome without effects, if both groups occur at every point."""
     if response.groups is None or response.has_sentence:
         return response
-    cut, points = response.groups.cut, response.column.finite.values()
+    cut = response.groups.cut
+    points = response.column.finite.values()
     is_idle = all(values.min() <= cut < values.max() for values in points)
     return replace(response, groups=None) if is_idle else response
 

@@ -80,7 +80,8 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
         )
     most = claim.strongest
     if most is not None:
-        partner, span = layout.factor(most.factor), " to ".join(distinct([most.start, most.end]))
+        partner = layout.factor(most.factor)
+        span = " to ".join(distinct([most.start, most.end]))
         parts.append(
             f"and most where {partner.name} is {value_in_words(partner, most.level)} ({span})"
         )
@@ -88,7 +89,8 @@ def _of_curve(layout: Layout, claim: CurveClaim, *, is_small: bool, is_brief: bo
 
 
 def _shape_and_means(factor: Factor, claim: CurveClaim, *, is_small: bool) -> tuple[str, str]:
-    values, name = distinct([mean.value for mean in claim.landmarks]), factor.name
+    values = distinct([mean.value for mean in claim.landmarks])
+    name = factor.name
     at = [f"{v} at {factor.text(m.level)}" for v, m in zip(values, claim.landmarks, strict=True)]
     slightly = " slightly" if is_small else ""
     if claim.shape in MONOTONE_SHAPES:
@@ -136,13 +138,16 @@ def condition_in_words(layout: Layout, condition: Condition) -> str:
 
 
 def _stretch(factor: Factor, stretch: Stretch) -> str:
-    start, end = factor.text(stretch.start), factor.text(stretch.end)
+    start = factor.text(stretch.start)
+    end = factor.text(stretch.end)
     return STRETCHES[stretch.part].format(start=start, end=end)
 
 
 def _of_moving_turn(layout: Layout, claim: MovingTurn) -> str:
-    factor, partner = layout.factor(claim.factor), layout.factor(claim.partner)
-    (low, first), (high, last) = claim.first, claim.last
+    factor = layout.factor(claim.factor)
+    partner = layout.factor(claim.partner)
+    (low, first) = claim.first
+    (high, last) = claim.last
     side = "higher" if last > first else "lower"
     conditions = " and ".join(condition_in_words(layout, each) for each in claim.where)
     where = f"where {conditions} " if conditions else ""
@@ -165,7 +170,8 @@ def clause_of_extreme(layout: Layout, extreme: Extreme) -> str:
 
 def clause_of_effect(layout: Layout, response: Response, effect: FactorEffect) -> str:
     """Return the predicate for one factor of scattered points, where only its mean curve is known."""
-    factor, shape = layout.factor(effect.factors[0]), effect.shape
+    factor = layout.factor(effect.factors[0])
+    shape = effect.shape
     interacts = any(len(e.factors) == 2 and factor.name in e.factors for e in response.shown)
     if shape in MONOTONE_SHAPES:
         words = f"{shape} with {factor.name}"

@@ -22,7 +22,8 @@ from quorumlab.sim_core.analysis.comparison.sweeps.estimates import averaging, c
 from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, group_codes
 from quorumlab.sim_core.analysis.events import Values
 
-MAX_CONTRASTS, MAX_DENSE = 256, 256
+MAX_CONTRASTS = 256
+MAX_DENSE = 256
 
 
 class Term:
@@ -30,7 +31,8 @@ class Term:
 
     def __init__(self, codes: Codes, axes: Sequence[int], are_ordered: Sequence[bool]) -> None:
         """`codes` are the level codes of the cells. `are_ordered` says which factors are numeric."""
-        self.axes, self._are_ordered = tuple(axes), [are_ordered[axis] for axis in axes]
+        self.axes = tuple(axes)
+        self._are_ordered = [are_ordered[axis] for axis in axes]
         found = [np.unique(codes[:, axis], return_inverse=True) for axis in axes]
         self.levels = [levels for levels, _ in found]
         """For each factor of the term, the level codes that occur."""
@@ -59,7 +61,8 @@ class Term:
     @cached_property
     def contrasts(self) -> Values:
         """`[cells, contrasts]`. All weighted sums of the means are 0 if there is no effect."""
-        most, product = round(MAX_CONTRASTS ** (1 / len(self.axes))), np.ones((len(self.groups), 1))
+        most = round(MAX_CONTRASTS ** (1 / len(self.axes)))
+        product = np.ones((len(self.groups), 1))
         for places, is_ordered in zip(self.places, self._are_ordered, strict=True):
             own = contrasts(places.max() + 1, most, is_ordered=is_ordered)[places]
             product = (product[:, :, None] * own[:, None, :]).reshape(len(places), -1)
@@ -91,7 +94,8 @@ class Term:
         if all(map(len, steps)):  # then the means only turn where some line of the grid does
             apart = np.zeros_like(is_at)
             for k, lines in enumerate(steps, 1):
-                apart[lines[:, 0], k], apart[lines[:, 1], k] = -1 / len(lines), 1 / len(lines)
+                apart[lines[:, 0], k] = -1 / len(lines)
+                apart[lines[:, 1], k] = 1 / len(lines)
             apart = apart.cumsum(axis=1)
         else:
             apart = np.linalg.pinv(self.isolated(is_at), 1e-9).T.astype(np.float64)

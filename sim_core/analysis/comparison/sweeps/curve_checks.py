@@ -34,10 +34,11 @@ from quorumlab.sim_core.analysis.events import ROUNDING
 
 SAME_HEIGHT = 0.08
 """Two means are alike only within this share of their curve's range, however noisy they are."""
-SETBACK, LARGE_SETBACK = 0.1, 0.3
-"""Shares of the range. With a setback of the first size, a curve rises "overall". With one of the
-second size, it does not rise.
-"""
+# Shares of the range. With a setback of the first size, a curve rises "overall". With one of the
+# second size, it does not rise.
+SETBACK = 0.1
+LARGE_SETBACK = 0.3
+
 NOTABLE = 0.05
 """From this share of the largest slice's change on, a slice that is known to change is not called flat."""
 SURE_TURN = 4.5
@@ -62,7 +63,8 @@ def is_within(moves: Estimates, limit: float) -> bool:
 
 def p_of_any_change(curve: Curve) -> float:
     """Return the p-value of the test that all means of a curve are equal."""
-    n, is_ordered = len(curve.levels), curve.factor.is_number
+    n = len(curve.levels)
+    is_ordered = curve.factor.is_number
     sums = curve.judged.combined(contrasts(n, n, is_ordered=is_ordered))
     if sums.is_exact:
         return float(np.abs(sums.values).max() <= ROUNDING)
@@ -88,11 +90,13 @@ def without_doubtful_turn(curve: Curve, shape: Shape) -> Shape:
     """
     if shape not in TURNS:
         return shape
-    values, at = curve.judged.values, np.eye(len(curve.levels))
+    values = curve.judged.values
+    at = np.eye(len(curve.levels))
     turn = at[curve.levels.index(best_level(curve, shape))]
     sides = curve.judged.combined((turn - at[[0, -1]]).T)
     smaller = int(np.abs(sides.values).argmin())
-    size, variance = abs(sides.values[smaller]), sides.variances[smaller]
+    size = abs(sides.values[smaller])
+    variance = sides.variances[smaller]
     if not curve.surface.is_by_ratios:  # the noise of all moves is known better than that of one
         variance = max(variance, float(np.median(pairwise(curve.judged)[0].variances)))
     if size >= min(SURE_TURN * np.sqrt(variance), LARGE_SETBACK * np.ptp(values)):
@@ -110,7 +114,8 @@ def is_turn(
     """
     if level not in curve.levels:
         return False
-    at, judged = np.eye(len(curve.levels)), curve.judged
+    at = np.eye(len(curve.levels))
+    judged = curve.judged
     best, own = (at[curve.levels.index(each)] for each in (best_level(curve, shape), level))
     gap = judged.combined((best - own)[:, None])
     room = min(gap.margins(alpha)[0], most * np.ptp(judged.values))
@@ -145,11 +150,13 @@ def is_highest(curve: Curve, level: Any) -> bool:
 
 def confirms(curve: Curve, kind: Kind) -> bool:
     """Return whether a slice shows a shape by itself, if not as surely as a finding must."""
-    values, at = curve.judged.values, np.eye(len(curve.levels))
+    values = curve.judged.values
+    at = np.eye(len(curve.levels))
     if kind.turn is not None:
         if not is_turn(curve, kind.shape, kind.turn):
             return False
-        top, sign = at[curve.levels.index(kind.turn)], -1 if kind.shape == Shape.DIPS else 1
+        top = at[curve.levels.index(kind.turn)]
+        sign = -1 if kind.shape == Shape.DIPS else 1
         others = [0, -1] if kind.shape in TURNS else [int(values.argmin())]
         moves = curve.judged.combined(sign * (top - at[others]).T)
     elif kind.shape in MONOTONE_SHAPES:
@@ -166,9 +173,11 @@ def contradicts(curve: Curve, kind: Kind, alpha: float) -> bool:
     """Return whether a slice is known to go the other way, or to have its turn elsewhere."""
     at = np.eye(len(curve.levels))
     if kind.turn is not None and kind.turn in curve.levels:
-        claimed, rivals = at[curve.levels.index(kind.turn)], at
+        claimed = at[curve.levels.index(kind.turn)]
+        rivals = at
     elif kind.shape in MONOTONE_SHAPES:
-        claimed, rivals = at[-1], at[:1]
+        claimed = at[-1]
+        rivals = at[:1]
     else:
         return False
     sign = -1 if kind.shape in (Shape.DIPS, Shape.FALLS) else 1
@@ -248,12 +257,15 @@ def strongest_of(
 
     An inner one of several ranges must clearly beat both outer ones. It may else be any part of a plateau.
     """
-    levels, own = list(curves), list(curves.values())
+    levels = list(curves)
+    own = list(curves.values())
     at = np.eye(len(own[0].levels))
     weights = [curve.weights_of(at[ends[1]] - at[ends[0]]) for curve in own]
     changes = own[0].surface.means.combined(np.array(weights).T)
     sizes = changes.values * np.sign(changes.values.sum())
-    most, least, pick = int(sizes.argmax()), int(sizes.argmin()), np.eye(len(sizes))
+    most = int(sizes.argmax())
+    least = int(sizes.argmin())
+    pick = np.eye(len(sizes))
     rivals = [least, 0, -1] if has_ranges and 0 < most < len(sizes) - 1 else [least]
     gaps = changes.combined((pick[most] - pick[rivals]).T)
     if sizes[least] >= WEAKER * sizes[most] or max(gaps.p_of_each()) >= alpha / len(sizes):

@@ -20,12 +20,17 @@ from quorumlab.sim_core.analysis.comparison.sweeps.shapes import Shape
 from quorumlab.sim_core.analysis.comparison.sweeps.surface import Surface
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
 
-FEW_SEEDS, PLAIN = 3, 1e-4
-"""See `is_plain`: the most replicates, and the p-value that independent runs would have."""
+# See `is_plain`: the most replicates, and the p-value that independent runs would have.
+FEW_SEEDS = 3
+PLAIN = 1e-4
+
 MAX_CURVES = 6
 """If the second factor has more values, a heat map is clearer."""
-MAX_PANELS, MAX_DASHES, MAX_LINES = 6, 4, 9
-"""In the first figure: panels, and in each the styles of lines and the lines."""
+# In the first figure: panels, and in each the styles of lines and the lines.
+MAX_PANELS = 6
+MAX_DASHES = 4
+MAX_LINES = 9
+
 SAME_AXIS = 30.0
 """Outcomes share a panel only if their sizes are within this ratio."""
 ALIKE = 0.9999
@@ -88,7 +93,8 @@ class FactorEffect:
 
     def to_json(self) -> dict[str, Any]:
         """Return the `FIELDS` as JSON-compatible values."""
-        names, caution = list(self.factors), worded(self.cautions) or None
+        names = list(self.factors)
+        caution = worded(self.cautions) or None
         figures = self.share, self.p, self.p_holm, self.between
         return dict(
             zip(FIELDS, (self.metric, names, str(self.shape), *figures, caution), strict=True)
@@ -178,7 +184,8 @@ class Response:
     @property
     def n_undefined(self) -> dict[str, int]:
         """By point, the finished runs without a finite value."""
-        finite, points = self.column.finite, self.column.points.items()
+        finite = self.column.finite
+        points = self.column.points.items()
         return {x: len(own) - own.n_lost - len(finite.get(x, ())) for x, own in points}
 
     @property
@@ -265,7 +272,8 @@ class Sweep:
 
     def _can_join(self, response: Response, panel: Sequence[Response]) -> bool:
         """Return whether outcomes are entries of one dictionary, and one axis can show them all."""
-        most, factors = MAX_CURVES, self.layout.factors
+        most = MAX_CURVES
+        factors = self.layout.factors
         if len(factors) > 1:  # a factor has the colours, so only the style of a line is left
             x, colour = (factors[axis] for axis in self.axes(*self.responses)[:2])
             most = min(MAX_DASHES, MAX_LINES // len(colour.levels)) if x.is_number else 1
@@ -279,7 +287,8 @@ class Sweep:
 
         Of two that are about as strong, the one that was swept first goes first.
         """
-        factors, swept = self.layout.factors, self.layout.order_of_sweep
+        factors = self.layout.factors
+        swept = self.layout.order_of_sweep
         weights = [
             sum(each.weight(factor.name) for each in responses) * PRECEDENCE ** -swept.index(k)
             for k, factor in enumerate(factors)

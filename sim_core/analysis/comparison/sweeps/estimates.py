@@ -133,7 +133,8 @@ def means_of(
     samples = [column.finite[label] / scale for label in labels]
     if of_logarithms:
         samples = [np.log(values) for values in samples]
-    means, sizes = np.array([s.mean() for s in samples]), np.array([len(s) for s in samples])
+    means = np.array([s.mean() for s in samples])
+    sizes = np.array([len(s) for s in samples])
     parts = [(s - s.mean()) / math.sqrt(len(s) * max(len(s) - 1, 1)) for s in samples]
     seeds: dict[Key, int] = {}
     rows = [

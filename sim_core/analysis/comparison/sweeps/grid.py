@@ -76,7 +76,8 @@ DOUBLED = 2.0
 """Logarithms are tested too if all runs of some point are this many times all runs of another."""
 FOR_LOGARITHMS = 0.2
 """The part of a factor's error rate that then goes to that test."""
-FEWEST_DIFFERENCES, SHORT = 3, 12
+FEWEST_DIFFERENCES = 3
+SHORT = 12
 SPARSE = 10
 """Cells are not spread over all combinations of their levels if those are so many times as numerous."""
 
@@ -181,8 +182,11 @@ class _Tests:
         self, layout: Layout, column: Column, cells: Codes, *, smallest: float | None, has_all: bool
     ) -> None:
         """`has_all` is False if points with a single run have been left out."""
-        self._layout, self._column, self._alpha = layout, column, column.alpha
-        self._labels, self._codes = [layout.labels[cell] for cell in cells], layout.codes[cells]
+        self._layout = layout
+        self._column = column
+        self._alpha = column.alpha
+        self._labels = [layout.labels[cell] for cell in cells]
+        self._codes = layout.codes[cells]
         self._scale = scale_of(*column.finite.values())
         self._samples = [column.finite[label] / self._scale for label in self._labels]
         self._sizes = np.array([len(values) for values in self._samples])
@@ -217,7 +221,8 @@ class _Tests:
         effect = FactorEffect(self._column.metric, names, Shape.UNCLEAR, 0.0, None)
         if not term.is_estimable:
             return replace(effect, is_estimable=False)
-        sums, fitted = self._means.combined(term.contrasts), term.fitted(self._means.values)
+        sums = self._means.combined(term.contrasts)
+        fitted = term.fitted(self._means.values)
         isolated = term.isolated(self._means.values)
         if np.abs(fitted).max() <= ROUNDING and (sums.is_exact or self._is_single):
             is_zero = self._has_all and bool(np.abs(isolated).max() <= ROUNDING)
@@ -227,7 +232,8 @@ class _Tests:
                 is_small=is_zero,
                 is_zero=is_zero,
             )
-        share, p = min(1.0, float(self._sizes @ fitted**2) / self.squares), self._p(term, sums)
+        share = min(1.0, float(self._sizes @ fitted**2) / self.squares)
+        p = self._p(term, sums)
         if p is not None and self.surface.is_by_ratios:
             p = self._p_with_ratios(term, p)
         elif p is not None and self._are_doubled and len(term.axes) == 1:
@@ -236,7 +242,8 @@ class _Tests:
         is_shown = p is None or p < self._alpha or is_plain
         if self._is_single:
             is_large = share >= MOST and len(term.axes) == 1 < len(varying_axes(self._codes))
-            is_shown, p = p is None or p < STANDS_OUT or is_large, None
+            is_shown = p is None or p < STANDS_OUT or is_large
+            p = None
             # A few survivors of many runs show too little of the noise to stand out from it.
             is_shown = is_shown and 2 * self._sizes.sum() >= self._n_runs
         can_be_small = self._has_all and not self._is_single and not self.surface.is_by_ratios
@@ -255,7 +262,8 @@ class _Tests:
 
         if len(term.axes) > 1 or not 1 < self._sizes.min() <= self._sizes.max() <= FEW_SEEDS:
             return False
-        upper, lower = len(term.levels[0]) - 1, int((self._sizes - 1).sum())
+        upper = len(term.levels[0]) - 1
+        lower = int((self._sizes - 1).sum())
         rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
         chance = sum(len(x) * (x.var() + rounding) for x in self._samples) / self.squares + ROUNDING
         return bool(fdtrc(upper, lower, share / upper / (chance / lower)) < PLAIN)
@@ -312,9 +320,12 @@ class _Tests:
 
     def _with_shape(self, effect: FactorEffect, term: Term) -> FactorEffect:
         """Add the shape of the mean over all other factors. Sentences look closer, see `slices.py`."""
-        factor, profile = self._layout.factors[term.axes[0]], self._means.combined(term.profile)
+        factor = self._layout.factors[term.axes[0]]
+        profile = self._means.combined(term.profile)
         levels = [factor.levels[code] for code in term.levels[0]]
-        judged, shape, jump = self.surface.judged.combined(term.profile), Shape.DIFFERS, None
+        judged = self.surface.judged.combined(term.profile)
+        shape = Shape.DIFFERS
+        jump = None
         if factor.is_number:
             shape = shape_of(judged, self._alpha, are_logarithms=self.surface.is_by_ratios)
         if shape in MONOTONE_SHAPES:
@@ -330,9 +341,11 @@ class _Tests:
 
     def _cautions(self, effect: FactorEffect, term: Term, lines: Codes) -> Cautions:
         """Return what speaks against the effect, and against the two points that show it best."""
-        column, means = self._column, self._means.values
+        column = self._column
+        means = self._means.values
         line = lines[np.ptp(means[lines], axis=1).argmax()] if len(lines) else np.arange(len(means))
-        lowest, highest = int(means[line].argmin()), int(means[line].argmax())
+        lowest = int(means[line].argmin())
+        highest = int(means[line].argmax())
         pair = [self._labels[line[k]] for k in sorted((lowest, highest))]
         found = [*column.cautions_for(*pair), column.why_withheld(column.evidence(*pair))]
         if effect.p is not None and not column.is_binary and self._tails_cross(lines):
@@ -364,7 +377,8 @@ def _roughness(means: Values, codes: Codes) -> float:
         codes = np.array([group_codes(codes, [longest]), codes[:, longest]]).T
     rest = np.full(codes.max(axis=0) + 1, np.nan)
     rest[tuple(codes.T)] = means
-    orders, most = [0] * rest.ndim, math.inf
+    orders = [0] * rest.ndim
+    most = math.inf
     if rest.ndim == 1 and 1 < len(means) < SHORT:  # one jump spoils most of its third differences
         most = float(np.abs(np.diff(rest[np.isfinite(rest)])).min()) * len(means) / 2
     for _ in range(3):

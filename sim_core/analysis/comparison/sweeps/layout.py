@@ -37,7 +37,8 @@ from quorumlab.sim_core.analysis.comparison.sweeps.lines import Codes, blocks_of
 
 FRAGMENTED = 0.25
 """Points are scattered if their lines fall into so many further blocks for each point, as by chance."""
-FEWEST_SCATTERED, FEWEST_IN_STEP = 16, 7
+FEWEST_SCATTERED = 16
+FEWEST_IN_STEP = 7
 MAX_CONTROLS = 5
 MAX_TEXTS = 256
 """A factor with more different texts only identifies its points."""

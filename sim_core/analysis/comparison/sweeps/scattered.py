@@ -61,10 +61,14 @@ from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, sc
 Parts = dict[tuple[int, ...], Values]
 """The summands of the predictions, by the factors behind them."""
 N_FOLDS = 5
-MAX_POINTS, MAX_DEGREE = 2_000, 10
-MAX_PRODUCTS, MAX_STEPS = 400, 120
-"""Terms of pairs to choose from, and steps of the lasso."""
-MAX_BINS, POINTS_PER_BIN = 16, 5
+MAX_POINTS = 2_000
+MAX_DEGREE = 10
+# Terms of pairs to choose from, and steps of the lasso.
+MAX_PRODUCTS = 400
+MAX_STEPS = 120
+
+MAX_BINS = 16
+POINTS_PER_BIN = 5
 MAX_PAIRS = 6
 NEGLIGIBLE = 0.002
 """A smaller share of the variance can be an error of the regression."""
@@ -104,7 +108,8 @@ def _regression(factors: Sequence[Factor], codes: Codes, means: Values) -> Parts
     from sklearn.linear_model import LassoLarsCV
 
     owners, terms = _terms(factors, codes)
-    folds, added = np.arange(len(means)) % N_FOLDS, np.empty_like(terms)
+    folds = np.arange(len(means)) % N_FOLDS
+    added = np.empty_like(terms)
     parts: Parts = {(): np.empty_like(means)}
     for is_new in (folds == fold for fold in range(N_FOLDS)):
         with warnings.catch_warnings():  # an exact fit ends the search early
@@ -151,7 +156,9 @@ class _Means:
     """The means of one metric at scattered points."""
 
     def __init__(self, layout: Layout, column: Column, cells: Codes) -> None:
-        self._factors, self._column, self._codes = layout.factors, column, layout.codes[cells]
+        self._factors = layout.factors
+        self._column = column
+        self._codes = layout.codes[cells]
         self._labels = [layout.labels[cell] for cell in cells]
         self._scale = scale_of(*column.finite.values())
         self.means = means_of(column, self._labels, self._scale)
@@ -175,9 +182,12 @@ class _Means:
         return [replace(effect, share=float(effect.share / excess)) for effect in found], fit
 
     def _of_factor(self, axis: int, rest: Values) -> FactorEffect:
-        factor, codes, n = self._factors[axis], self._codes[:, axis], len(rest)
+        factor = self._factors[axis]
+        codes = self._codes[:, axis]
+        n = len(rest)
         bins = bins_of(factor, codes)
-        sizes, weights = np.bincount(bins), averaging(bins)
+        sizes = np.bincount(bins)
+        weights = averaging(bins)
         effect = FactorEffect(self._column.metric, (factor.name,), Shape.UNCLEAR, 0.0, None)
         if not 1 < len(sizes) < n:
             return effect
@@ -215,7 +225,8 @@ class _Means:
         """Test whether the predicted interaction is there in what the single factors leave."""
         from scipy.special import stdtr
 
-        names, joint = tuple(self._factors[axis].name for axis in axes), joint - joint.mean()
+        names = tuple(self._factors[axis].name for axis in axes)
+        joint = joint - joint.mean()
         products = joint * (rest - rest.mean())
         # Each point is in the predictions of the others, which doubles the variance of this mean.
         error = max(float(products.std(ddof=1)) * (2 / len(rest)) ** 0.5, ROUNDING**2)

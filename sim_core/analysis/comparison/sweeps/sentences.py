@@ -46,13 +46,15 @@ def on_response(sweep: Sweep, response: Response, when: str = "", *, is_brief: b
 
     A brief sentence leaves out how curves of the same shape differ.
     """
-    layout, pairs = sweep.layout, [e for e in response.shown if len(e.factors) == 2]
+    layout = sweep.layout
+    pairs = [e for e in response.shown if len(e.factors) == 2]
     if layout.is_grid:
         found = description_of(sweep, response)
         clauses = _of_grid(layout, response, found, is_brief=is_brief)
         pairs = [pair for pair in pairs if not found.explains(pair)]
     else:
-        found, clauses = Description({}, None), _of_sample(layout, response)
+        found = Description({}, None)
+        clauses = _of_sample(layout, response)
     parts = list(clauses.values())[:MAX_CLAUSES]
     rest = list(clauses)[MAX_CLAUSES:]
     if rest:
@@ -138,7 +140,8 @@ def absence_in_words(effects: Sequence[FactorEffect]) -> str:
 
 def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
     """Return a sentence on any single effect."""
-    layout, names = sweep.layout, " and ".join(effect.factors)
+    layout = sweep.layout
+    names = " and ".join(effect.factors)
     if len(effect.factors) == 2:
         return f"{names} interact" if effect.is_shown else f"{names} have no clear interaction"
     if not effect.is_shown:
@@ -155,7 +158,9 @@ def on_effect(sweep: Sweep, effect: FactorEffect) -> str:
 def on_groups(sweep: Sweep, response: Response) -> str:
     """Give the two groups of runs at one point, and how their shares follow the strongest factor."""
     assert response.groups is not None
-    layout, (cut, cell), finite = sweep.layout, response.groups, response.column.finite
+    layout = sweep.layout
+    (cut, cell) = response.groups
+    finite = response.column.finite
     values = finite[layout.labels[cell]]
     low, high = distinct([float(np.median(values[own])) for own in (values <= cut, values > cut)])
     share = float((values > cut).mean())
@@ -239,7 +244,8 @@ def on_fit(response: Response) -> Iterator[str]:
 
 def on_gaps(sweep: Sweep) -> Iterator[str]:
     """Say which of the planned runs and points are missing."""
-    layout, column = sweep.layout, sweep.lead.column
+    layout = sweep.layout
+    column = sweep.lead.column
     n_runs = sum(map(len, column.points.values()))
     lost = {label: own.n_lost for label, own in column.points.items()}
     n_lost = sum(lost.values())
@@ -257,7 +263,8 @@ def on_gaps(sweep: Sweep) -> Iterator[str]:
 
 def on_lone_points(sweep: Sweep) -> Iterator[str]:
     """Give the leading outcome of the points on which no claim rests, such as a control."""
-    layout, column = sweep.layout, sweep.lead.column
+    layout = sweep.layout
+    column = sweep.lead.column
     cells = layout.cells_on_no_line if layout.is_grid else []
     labels = dict.fromkeys([*layout.controls, *(layout.labels[cell] for cell in cells)])
     means = [f"{plain(mean_of(column.finite[x]))} at {x}" for x in labels if x in column.finite]
@@ -271,7 +278,8 @@ def on_lone_points(sweep: Sweep) -> Iterator[str]:
 
 def on_undefined(layout: Layout, response: Response) -> str:
     """Say which finished runs have no finite value of a metric, if any."""
-    lacking, n_finite = response.n_undefined, sum(map(len, response.column.finite.values()))
+    lacking = response.n_undefined
+    n_finite = sum(map(len, response.column.finite.values()))
     n = sum(lacking.values())
     if not n:
         return ""

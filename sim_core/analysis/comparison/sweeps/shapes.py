@@ -101,14 +101,16 @@ def shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool = False) 
 
 
 def _shape_of(profile: Estimates, alpha: float, *, are_logarithms: bool) -> Shape:
-    (moves, earlier, later), means = pairwise(profile), _coarse(profile).values
+    (moves, earlier, later) = pairwise(profile)
+    means = _coarse(profile).values
     least: float | Values = LEAST_TURN * np.ptp(means)
     if are_logarithms:
         least = min(LEAST_TURN * np.ptp(means), np.log(LEAST_RATIO))
     elif means.min() > means.max() / 1e12 > 0:  # a doubling among the small means still counts
         least = np.minimum(np.minimum(means[earlier], means[later]), least)
     is_shown = _are_shown(moves, alpha) & (abs(moves.values) > least)
-    up, down = is_shown & (moves.values > 0), is_shown & (moves.values < 0)
+    up = is_shown & (moves.values > 0)
+    down = is_shown & (moves.values < 0)
     if up.any() and down.any():
         has_peak = later[up].min() <= earlier[down].max()
         has_dip = later[down].min() <= earlier[up].max()
@@ -140,8 +142,10 @@ def _rises(means: Values) -> bool:
 
 def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
     """Return the nearest two places between which a rise or fall does most of its change, if it is steep."""
-    means, n = profile.values, len(levels)
-    sign, whole = np.sign(means[-1] - means[0]), np.ptp(means)
+    means = profile.values
+    n = len(levels)
+    sign = np.sign(means[-1] - means[0])
+    whole = np.ptp(means)
     error = np.median(np.linalg.norm(np.diff(profile.noise), axis=0))
     for width in range(1, max(1, (n - 1) // 3) + 1):
         changes = sign * (means[width:] - means[:-width])
@@ -157,7 +161,9 @@ def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
 
 def landmarks_of(shape: Shape, means: Values) -> list[int]:
     """Return the places of the means that show a shape."""
-    lowest, highest, last = int(means.argmin()), int(means.argmax()), len(means) - 1
+    lowest = int(means.argmin())
+    highest = int(means.argmax())
+    last = len(means) - 1
     turns = {Shape.RISES: [], Shape.FALLS: [], Shape.PEAKS: [highest], Shape.DIPS: [lowest]}
     return [0, *turns[shape], last] if shape in turns else [lowest, highest]
 

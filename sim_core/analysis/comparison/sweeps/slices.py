@@ -148,7 +148,8 @@ def _claims_of_blocks(response: Response, axis: int) -> list[tuple[Block, list[F
 
 def _extreme_of(surface: Surface, shape: Shape) -> Extreme | None:
     """Return the highest or lowest point, unless a point beyond its neighbours may be as extreme."""
-    means, factors = surface.means, surface.layout.factors
+    means = surface.means
+    factors = surface.layout.factors
     cell = int(means.values.argmax() if shape == Shape.PEAKS else means.values.argmin())
     is_far = (np.abs(surface.codes - surface.codes[cell]) > 1).any(axis=1)
     errors = np.sqrt(means.variances + means.variances[cell])
@@ -162,7 +163,9 @@ class _Describer:
     """Finds the claims about one factor in one of its blocks."""
 
     def __init__(self, block: Block, axis: int, alpha: float) -> None:
-        self._surface, self._axis, self._alpha = block.surface, axis, alpha
+        self._surface = block.surface
+        self._axis = axis
+        self._alpha = alpha
         self._factors = self._surface.layout.factors
         self._factor = self._factors[axis]
         effects = [each for each in block.effects if self._factor.name in each.factors]
@@ -294,7 +297,8 @@ class _Describer:
         return box
 
     def _in_box(self, kind: Kind, partners: Sequence[int], box: list[list[int]]) -> CurveClaim:
-        cells, where = self._everywhere.copy(), []
+        cells = self._everywhere.copy()
+        where = []
         for partner, codes in zip(partners, box, strict=True):
             own = self._slicing.parts(partner)
             if not np.isin(own, codes).all():
@@ -316,7 +320,8 @@ class _Describer:
         is_confirmed = is_confirmed and not is_pieced
         shape, turn = kind
         if not is_confirmed and turn is not None:
-            shape, turn = Shape.DIFFERS, None
+            shape = Shape.DIFFERS
+            turn = None
         if shape in MONOTONE_SHAPES and turns_back(curve, shape):
             shape = Shape.DIFFERS
         # A range may have values at which the claim is false, but too weakly so to be split off.
@@ -431,7 +436,8 @@ class _Describer:
             is_steady = moves_steadily(list(slices.values()), shape)
         if not is_steady or (n_inner < 2 and len(set(best)) < 3):
             return None
-        others, ends = [*self._partners, *self._suspects], [*slices.items()]
+        others = [*self._partners, *self._suspects]
+        ends = [*slices.items()]
         found = []
         for (code,), curve in (ends[0], ends[-1]):
             parts = self._slicing.within(others, curve.cells)

@@ -142,7 +142,8 @@ class Curve:
         With holes in the grid, only lines that have all these places count. The result is empty if
         they do not show the curve's own moves.
         """
-        surface, lines = self.surface, self.term.lines_through(places)
+        surface = self.surface
+        lines = self.term.lines_through(places)
         quoted = surface.means.values[self.cells][lines].sum(axis=0) / max(len(lines), 1)
         moves = np.diff(self.means.values[list(places)])
         is_shown = (np.diff(quoted) * moves > moves**2 / 4).all()

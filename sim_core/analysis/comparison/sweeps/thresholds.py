@@ -37,13 +37,14 @@ HALF = 0.47
 """The share that counts as half. It is a little less, so that a change of exactly one half is named."""
 NEARLY_HALF = 0.42
 """The share that counts as about half."""
-JUMP, FEWEST_FOR_A_JUMP = 0.7, 6
-"""Beside a turn: the least share of the range, and the fewest values of the factor."""
-DOUBT, STRICT = 0.15, 0.03
-"""The margin for the noise is that of a two-sided interval with the first error rate.
+# Beside a turn: the least share of the range, and the fewest values of the factor.
+JUMP = 0.7
+FEWEST_FOR_A_JUMP = 6
 
-The second is for slices that are picked because they change first or last.
-"""
+# The margin for the noise is that of a two-sided interval with the first error rate. The second is
+# for slices that are picked because they change first or last.
+DOUBT = 0.15
+STRICT = 0.03
 
 
 class Part(StrEnum):
@@ -73,14 +74,16 @@ class Stretch(NamedTuple):
 
 def stretches_of(curve: Curve) -> list[Stretch]:
     """Return the flat ends of a rising or falling curve, and where it changes most, in their order."""
-    levels, last = curve.levels, len(curve.levels) - 1
+    levels = curve.levels
+    last = len(curve.levels) - 1
     if last < 2:
         return []
     flat_starts = (Stretch(Part.FLAT_UP_TO, levels[0], x) for x in levels[last - 1 : 0 : -1])
     flat_ends = (Stretch(Part.FLAT_FROM, x, levels[-1]) for x in levels[1:last])
     jump = jump_of(curve.means, curve.positions)
     steep = [Stretch(Part.MOSTLY_BETWEEN, levels[jump[0]], levels[jump[1]])] if jump else []
-    values, positions = curve.means.values, curve.positions
+    values = curve.means.values
+    positions = curve.positions
     for width in range(1, last // 3 + 1):  # a jump with gentler ends
         k = int(np.abs(values[width:] - values[:-width]).argmax())
         if positions[k + width] - positions[k] <= np.ptp(positions) / 3 and 0 < k < last - width:
@@ -130,8 +133,10 @@ def holds(stretch: Stretch, curve: Curve, *, doubt: float = DOUBT) -> bool:
     """Return whether a claim is true of a curve. With a `doubt` of 1, there is no margin."""
     if stretch.start not in curve.levels or stretch.end not in curve.levels:
         return False
-    start, end = curve.levels.index(stretch.start), curve.levels.index(stretch.end)
-    values, at = curve.means.values, np.eye(len(curve.levels))
+    start = curve.levels.index(stretch.start)
+    end = curve.levels.index(stretch.end)
+    values = curve.means.values
+    at = np.eye(len(curve.levels))
     sign = np.sign(values[-1] - values[0])
     whole = sign * (at[-1] - at[0])
     if stretch.part == Part.JUMP:

@@ -30,8 +30,10 @@ CLEAN = 0.8
 """Share of a point's range that the gap must have, if one of its groups has very few runs."""
 WIDE = 0.25
 """Share of the range of all runs by which the groups must be apart."""
-COMMON, FEWEST_IN_GROUP = 0.05, 3
-"""The least share and number of all runs in each group. Fewer are outliers."""
+# The least share and number of all runs in each group. Fewer are outliers.
+COMMON = 0.05
+FEWEST_IN_GROUP = 3
+
 LEVEL = 0.003
 
 
@@ -67,8 +69,10 @@ def two_groups(layout: Layout, column: Column) -> TwoGroups | None:
     lows, highs = np.array([(gap.low, gap.high) for gap in gaps]).T
     place = max(lows, key=lambda low: ((lows <= low) & (low < highs)).sum())
     shared = [gap for gap in gaps if gap.low <= place < gap.high]
-    low, high = float(place) * scale, min(gap.high for gap in shared) * scale
-    middle, room = low / 2 + high / 2, high / 4 - low / 4
+    low = float(place) * scale
+    high = min(gap.high for gap in shared) * scale
+    middle = low / 2 + high / 2
+    room = high / 4 - low / 4
     rounded = (0.0, *(float(f"{middle:.{digits}g}") for digits in range(1, 18)))
     example = max(shared, key=lambda gap: gap.smaller_share * (gap.high - gap.low))
     return TwoGroups(next(cut for cut in rounded if abs(cut - middle) <= room), example.cell)
@@ -80,9 +84,13 @@ def _sides(values: Values, gap: _Gap) -> bytes:
 
 def _gap(cell: int, values: Values, runs: Values, step: float) -> _Gap | None:
     """Return the widest gap in the sorted values of a point, if it divides them into two groups."""
-    n, k = len(values), int(np.diff(values).argmax()) + 1
-    below, above = values[:k], values[k:]
-    low, high, apart = float(below[-1]), float(above[0]), above.mean() - below.mean()
+    n = len(values)
+    k = int(np.diff(values).argmax()) + 1
+    below = values[:k]
+    above = values[k:]
+    low = float(below[-1])
+    high = float(above[0])
+    apart = above.mean() - below.mean()
     near = (high - low) / 4
     n_smaller = min((runs <= low + near).sum(), (runs >= high - near).sum())
     n_between = ((low + near < runs) & (runs < high - near)).sum()

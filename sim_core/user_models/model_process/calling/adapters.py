@@ -59,7 +59,8 @@ class Function:
     """A function, which is called once."""
 
     def __init__(self, factory: Any) -> None:
-        self.factory, self.parameters = factory, parameters_of(factory)
+        self.factory = factory
+        self.parameters = parameters_of(factory)
 
     def signature(self) -> Values:
         """Return the parameters, and the `names` of the parts of a returned tuple."""
@@ -96,10 +97,12 @@ class Method(Function):
 
     def __init__(self, factory: Any, method: str) -> None:
         super().__init__(factory)
-        self.method, self.function = method, getattr(factory, method)
+        self.method = method
+        self.function = getattr(factory, method)
         if inspect.isfunction(inspect.getattr_static(factory, method)):
             self.function = types.MethodType(self.function, factory)
-        self.of_class, self.of_method = self.parameters, parameters_of(self.function)
+        self.of_class = self.parameters
+        self.of_method = parameters_of(self.function)
         self.parameters = {**self.of_method, **self.of_class}
 
     def signature(self) -> Values:
@@ -145,7 +148,8 @@ class Steps(Function):
             self.parameters.pop("simulator", None) if is_from(factory, "mesa") else None
         )
         self.scenario = _scenario_of(factory, self.parameters.get("scenario"))
-        self.of_class, self.of_step = self.parameters, _needed_by_step(factory)
+        self.of_class = self.parameters
+        self.of_step = _needed_by_step(factory)
         self._preset: Values = {}
         """The values of a default such as `scenario=Scenario(n=5)`."""
         if self.scenario is not None:
@@ -223,7 +227,8 @@ def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:
     """Return the Mesa scenario class that defines a model's parameters, or None."""
     if parameter is None:
         return None
-    used, names = names_in(factory.__init__), vars(sys.modules[factory.__module__])
+    used = names_in(factory.__init__)
+    names = vars(sys.modules[factory.__module__])
     candidates = [
         parameter.default,
         *(value for name, value in names.items() if name in used),

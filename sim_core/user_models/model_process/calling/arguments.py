@@ -268,7 +268,8 @@ def _sequence(values: list[Any], kind: Any, default: Any, annotation: Any, make:
     example = examples[0] if len(set(map(type, examples))) == 1 else EMPTY
     if example is not EMPTY and not isinstance(example, containers):
         kind_of_item = hint if type(example) is int else type(example)  # 2.0 stays a float
-        example, hint = EMPTY, kind_of_item  # an item takes the type, but no values
+        example = EMPTY
+        hint = kind_of_item  # an item takes the type, but no values
     items = [converted(value, example, hint, make) for value in values]
     if is_from(kind, "numpy"):
         is_float = getattr(getattr(default, "dtype", None), "kind", "") == "f"

@@ -139,7 +139,8 @@ def _is_empty(value: ast.expr) -> bool:
 
 
 def _entry(path: Path, sites: list[Site], assignments: list[Assignment], parsed: Parsed) -> Values:
-    name, targets = ".".join(path), [site.target for site in sites]
+    name = ".".join(path)
+    targets = [site.target for site in sites]
     literals = [literal_of(site.value) for site in sites]
     others = [each for each in assignments if each.node not in targets]
     rivals = [each.node for each in others if not each.is_update and not each.keys]

@@ -34,7 +34,8 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
         )
         signatures = {own_run: AgentPy(factory).signature()}
         return {"form": "agentpy", "signatures": signatures, "can_end": can_end_itself(factory)}
-    own, in_constructor = _own_methods(factory), names_in(factory.__init__)
+    own = _own_methods(factory)
+    in_constructor = names_in(factory.__init__)
     runs = [each for each in RUN_METHODS if each in own] if method in ("", "step") else [method]
     signatures = {each: Method(factory, each).signature() for each in runs}
     if hasattr(factory, "step") or "step" in in_constructor:

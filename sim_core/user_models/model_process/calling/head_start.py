@@ -38,9 +38,12 @@ def import_libraries_and_wait(location: str, reply: Reply) -> None:
     Raises:
         Unusable: a new process would import something else.
     """
-    began, folder, file = time.time(), Path.cwd(), Path(location).absolute()
+    began = time.time()
+    folder = Path.cwd()
+    file = Path(location).absolute()
     root = import_root(file)
-    statements, read = list(first_imports(file, root)), opened.report()["read"]
+    statements = list(first_imports(file, root))
+    read = opened.report()["read"]
     of_packages = {each for each in sys.path if not each.startswith(copy()["top"])}
     exec("\n".join(statements), {"__name__": file.stem})  # noqa: S102 - the model's own imports
     inputs = (

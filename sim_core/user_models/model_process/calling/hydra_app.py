@@ -51,7 +51,8 @@ def _signature(config: Values) -> Values:
 
 def overrides_of(main: Any, given: Values, description: Values) -> list[str]:
     """Return parameters as an application's overrides."""
-    values, argument = converted(given, EMPTY), next(iter(inspect.signature(main).parameters))
+    values = converted(given, EMPTY)
+    argument = next(iter(inspect.signature(main).parameters))
     overrides: list[str] = []
     if argument not in description.get("others", ()) and isinstance(values.get(argument), dict):
         overrides += _overrides(values.pop(argument), "")
@@ -89,7 +90,8 @@ def _value(value: Any) -> str:
 
 def _launch(main: Any, task: Callable[[Any], Any], overrides: list[str]) -> Any:
     """Start the application as its command line does, with `task` as its function."""
-    original, returned = main.__wrapped__, []
+    original = main.__wrapped__
+    returned = []
     script = inspect.unwrap(original)
     script.__module__ = "__main__"  # Hydra then looks for the configuration beside the file
 

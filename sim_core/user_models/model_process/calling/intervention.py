@@ -42,7 +42,9 @@ class NoSuchAttribute(Unusable):
     def __init__(self, path: str, holder: Any, name: str) -> None:
         import difflib  # few runs need it
 
-        self.path, self.holder, self.name = path, holder, name
+        self.path = path
+        self.holder = holder
+        self.name = name
         names = map(str, holder) if isinstance(holder, Mapping) else dir(holder)
         public = [each for each in names if not each.startswith("__")]
         near = difflib.get_close_matches(name, public, n=1, cutoff=0.55)

@@ -89,7 +89,8 @@ def later_folders(root: Path, module: str, folders: list[Path]) -> list[Path]:
 
 def import_root(path: Path) -> Path:
     """Return the folder above a file's package, or the file's own if it is written as a script."""
-    level, imported = 0, set()
+    level = 0
+    imported = set()
     for node in ast.walk(ast.parse(path.read_bytes(), str(path))):
         if isinstance(node, ast.Import):
             imported |= {alias.name.split(".")[0] for alias in node.names}
@@ -222,7 +223,8 @@ class ImportWatch:
                 self._made()
         elif self._is_active and event in ("os.link", "os.symlink"):
             # Only a link in the private copy is gone before each run. If it exists, the call fails.
-            link, top = Path(os.fsdecode(arguments[1])), copy().get("top")
+            link = Path(os.fsdecode(arguments[1]))
+            top = copy().get("top")
             if top and not os.path.lexists(link) and is_in_copy(str(link.parent), top):
                 self._made()
 

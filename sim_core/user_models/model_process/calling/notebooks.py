@@ -131,7 +131,8 @@ def _end_of_python(code: str, start: int) -> int:
 
 
 def _line(line: str, place: str) -> str:
-    indent, text = _indent(line), line.strip()
+    indent = _indent(line)
+    text = line.strip()
     skipped = f"{indent}pass  {_comment(text)}" if indent else _comment(text)
     if HELP.fullmatch(text) or BARE_MAGIC.match(text):
         return skipped
@@ -141,7 +142,8 @@ def _line(line: str, place: str) -> str:
     found = MAGIC.fullmatch(text)
     if not found:
         return line
-    target, magic = found["target"] or "", found["magic"].replace("\\\n", " ")
+    target = found["target"] or ""
+    magic = found["magic"].replace("\\\n", " ")
     kind, _, rest = magic[1:].partition(" ")
     if magic.startswith("%time ") and rest.strip():
         return _line(f"{indent}{target}{rest.strip()}\n", place)

@@ -61,7 +61,8 @@ def _is_quorumlab(module: str) -> bool:
 
 def _trees(files: Iterable[str]) -> Iterator[ast.AST]:
     """Yield the code of these files, and of the project's modules that they may import later."""
-    pending, seen = list(files), set[str]()
+    pending = list(files)
+    seen = set[str]()
     folders = [Path(each) for each in sys.path if is_own_file(f"{each}/")]
     while pending:
         file = pending.pop()
@@ -81,7 +82,8 @@ def _imported(tree: ast.AST, file: Path, folders: list[Path]) -> Iterator[str]:
     for node, _ in _nodes(tree):
         if not isinstance(node, (ast.Import, ast.ImportFrom)):
             continue
-        module, level = getattr(node, "module", None) or "", getattr(node, "level", 0)
+        module = getattr(node, "module", None) or ""
+        level = getattr(node, "level", 0)
         for folder in list(file.parents)[level - 1 : level] if level else folders:
             for name in (module, *(f"{module}.{each.name}" for each in node.names)):
                 path = folder.joinpath(*name.split("."))

@@ -73,7 +73,8 @@ class Seeds:
     """The global generators of this process, also those of libraries that are imported later."""
 
     def __init__(self) -> None:
-        self._seed, self._n_models = FIRST_SEED, 0
+        self._seed = FIRST_SEED
+        self._n_models = 0
         self._holder = "globals"
         """What has the run's seed: `parameter`, `mesa` or `globals`."""
         self._is_shared = False
@@ -96,11 +97,14 @@ class Seeds:
 
     def start(self, request: Request) -> None:
         """Seed the generators for a run. With shared seeding, as before 0.3.0, all get the same seed."""
-        self._seed, self._n_models = request["seed"], 0
+        self._seed = request["seed"]
+        self._n_models = 0
         self._is_shared = request["seeding"] == "shared"
         self._holder = "parameter" if request["is_seed_passed"] else "globals"
-        self.drawn_at_import, self.of_mesa = [], None
-        self._shared_states, self._mesa_random = {}, None
+        self.drawn_at_import = []
+        self.of_mesa = None
+        self._shared_states = {}
+        self._mesa_random = None
         self._seed_globals()
 
     def used(self) -> dict[str, str]:
@@ -127,7 +131,8 @@ class Seeds:
         code sets a constant seed, which would make all replicates equal.
         """
         drawn = [name for name in self._states if name in used and state_of(name) != used[name]]
-        self._n_models, self.drawn_at_import = 0, drawn
+        self._n_models = 0
+        self.drawn_at_import = drawn
         self._seed_globals(keep=drawn)
 
     def _add(self, module: Any) -> None:
@@ -176,13 +181,15 @@ class Seeds:
         numpy = sys.modules.get("numpy.random")
         if numpy is None:
             return True
-        now, first = numpy.get_state(), numpy.RandomState(self._seed).get_state()
+        now = numpy.get_state()
+        first = numpy.RandomState(self._seed).get_state()
         return bool((now[1] == first[1]).all()) and now[2:] == first[2:]
 
     def _seed_mesa(self, module: Any) -> None:
         """Give a seed to Mesa models that would take one from the operating system."""
         base = module.Model
-        initialise, create = base.__init__, base.__new__
+        initialise = base.__init__
+        create = base.__new__
 
         @functools.wraps(initialise)
         def since_mesa_3(model: Any, *arguments: Any, **keywords: Any) -> None:
@@ -199,7 +206,8 @@ class Seeds:
 
         def before_mesa_3(cls: Any, *arguments: Any, **keywords: Any) -> Any:
             self._n_models += 1
-            state, model = random.getstate(), create(cls, *arguments, **keywords)
+            state = random.getstate()
+            model = create(cls, *arguments, **keywords)
             # Mesa 2 draws a seed from the global generator, which is seeded.
             if keywords.get("seed") is None and random.getstate() == state:
                 return create(cls, *arguments, **dict(keywords, seed=self._seed_for_mesa()))

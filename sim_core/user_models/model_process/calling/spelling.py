@@ -50,7 +50,9 @@ class Speller:
     def __init__(self, module: Any, factories: list[Any], taken: Collection[str]) -> None:
         """Defaults of `factories` may be referred to. The script uses the names in `taken` itself."""
         self.imports: list[str] = []
-        self._module, self._factories, self._taken = module, factories, set(taken)
+        self._module = module
+        self._factories = factories
+        self._taken = set(taken)
         self._names: dict[tuple[str, str], str] = {}
 
     def make(self, factory: Any, /, *positional: Any, **keywords: Any) -> Code:
@@ -88,10 +90,8 @@ class Speller:
             return None
         if name := next((k for k, v in vars(self._module).items() if v is value), None):
             return self._imported(self._module.__name__, name)
-        place, (first, *rest) = (
-            getattr(value, "__module__", ""),
-            getattr(value, "__qualname__", "").split("."),
-        )
+        place = getattr(value, "__module__", "")
+        (first, *rest) = getattr(value, "__qualname__", "").split(".")
         place = "numpy.random" if str(place).startswith("numpy.random.") else place
         found = getattr(sys.modules.get(place), first, None)
         for part in rest:

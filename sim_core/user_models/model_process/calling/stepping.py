@@ -96,9 +96,13 @@ class Stepper:
         simulator: Any = None,
         call_step: Callable[[Any], Any] = PLAIN_STEP,
     ) -> None:
-        self.model, self.parameters, self.call_step = model, set(parameters), call_step
-        self.attributes, binding = request["collect"]["attributes"], request["binding"]
-        self.stop_when, self.read_again = binding["stop_when"], binding["read_again"]
+        self.model = model
+        self.parameters = set(parameters)
+        self.call_step = call_step
+        self.attributes = request["collect"]["attributes"]
+        binding = request["binding"]
+        self.stop_when = binding["stop_when"]
+        self.read_again = binding["read_again"]
         self.looks_for_end = "stop_when" in binding["guessed"]
         self.source = "attributes"
         """Where the metrics of the last step came from."""
@@ -117,7 +121,8 @@ class Stepper:
         """The different truth values that `step()` has returned, in order."""
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
-        self.every, self.members = request["collect"].get("every"), Members()
+        self.every = request["collect"].get("every")
+        self.members = Members()
         self.may_read_again = request["collect"].get("again") is not False
         self.reads_arrays = "arrays" in binding.get("corrections", ())
         self.reads_dictionaries = "dictionaries" in binding.get("corrections", ())
@@ -243,7 +248,8 @@ class Stepper:
         If the model has never used a collector, its table of agents shows their last state.
         """
         self.members.expect_known(self.report)
-        collectors, spares = collectors_of(self.model), Values()
+        collectors = collectors_of(self.model)
+        spares = Values()
         expect_records(collectors, self.report)
         for each in self.collectors:
             catch_up(each.collector, self.model)
@@ -319,14 +325,16 @@ class Stepper:
         return self.collectors
 
     def _reported(self) -> Values:
-        own, values = optional(self.model, "metrics", None), {}
+        own = optional(self.model, "metrics", None)
+        values = {}
         if callable(own):
             is_checked = self.length % DRAWS_CHECKED_EVERY == 2  # the first call may import NumPy
             before = random_state(self.model) if is_checked else None
             returned = own()
             if is_checked and random_state(self.model) != before:
                 self.report.warn(DRAWING_METRICS)
-            values, self.source = self.report.flatten(returned), "metrics"
+            values = self.report.flatten(returned)
+            self.source = "metrics"
             if not values and not self.reporters:
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
@@ -337,7 +345,8 @@ class Stepper:
             if not values and hasattr(type(self.model), "run_for"):
                 recorder = recorder_of(self.model)
                 if recorder:
-                    values, self.source = self.report.flatten(recorded(recorder)), "recorder"
+                    values = self.report.flatten(recorded(recorder))
+                    self.source = "recorder"
         else:
             self.source = "collectors"
         if not self.attributes:
@@ -349,7 +358,8 @@ class Stepper:
         return any(name not in self.report.dropped for name in names)
 
     def _metrics(self, collected: dict[str, Values]) -> Values:
-        metrics, taken = dict(self.reported or {}), set[str]()
+        metrics = dict(self.reported or {})
+        taken = set[str]()
         for each in self.collectors:
             names = {*each.collector.model_vars, *getattr(each.collector, "agent_reporters", ())}
             values = collected[each.name]
@@ -365,7 +375,8 @@ class Stepper:
                     self.report,
                     with_dictionaries=self.reads_dictionaries,
                 )
-            metrics, self.falls_back = self.report.flatten(found), True
+            metrics = self.report.flatten(found)
+            self.falls_back = True
         if hasattr(optional(self.model, "agents", None), "__len__"):
             metrics["agents"] = float(len(self.model.agents))
         return metrics

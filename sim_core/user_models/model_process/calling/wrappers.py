@@ -20,7 +20,8 @@ OF_CLASS = """\
 
 def wrapper_advice(named: Any, target: str, module: str, file: str, request: Request) -> str | None:
     """Return how to pass a class itself, or a number in place of an enum. None if a run had neither."""
-    parameters, given = parameters_of(named), request["parameters"]
+    parameters = parameters_of(named)
+    given = request["parameters"]
     classes = {
         key: kind
         for key, kind in request["classes"].items()

@@ -56,7 +56,8 @@ def keyed_by_address(value: Any) -> Obstacle:
 
 def sets_by_address(roots: list[Named], own: Collection[str]) -> list[str]:
     """Return the paths of the model's sets whose order differs from process to process."""
-    held, paths = [value for _, value in roots], {}
+    held = [value for _, value in roots]
+    paths = {}
     for path, value in walk(roots):
         if isinstance(value, (*SETS, WeakSet)):
             if len(value) > 1 and any(map(_is_by_address, value)):
@@ -68,7 +69,8 @@ def sets_by_address(roots: list[Named], own: Collection[str]) -> list[str]:
 
 
 def _containers(values: Iterable[Any]) -> Iterator[Any]:
-    pending, seen = [values], {}
+    pending = [values]
+    seen = {}
     while pending:
         for value in pending.pop():
             if issubclass(type(value), CONTAINERS) and id(value) not in seen:

@@ -24,8 +24,10 @@ Named = tuple[str, Any]
 STARTS_OVER = (
     "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved:"
 )
-NOT_SHARED, OWN_WARM_UP = "warm-up-not-shared", "A warm-up is not shared, because"
-"""Code and first words of the warnings that say so."""
+# Code and first words of the warnings that say so.
+NOT_SHARED = "warm-up-not-shared"
+OWN_WARM_UP = "A warm-up is not shared, because"
+
 SAVE_YOURSELF = "give the model save(), which returns its state as bytes, and load(state)"
 MAX_PATH = 120
 MAX_KEY = 30
@@ -36,7 +38,10 @@ class Obstacle(Exception):
 
     def __init__(self, what: str, remedy: str, value: Any = None, path: str = "") -> None:
         super().__init__(what)
-        self.what, self.remedy, self.value, self.path = what, remedy, value, path
+        self.what = what
+        self.remedy = remedy
+        self.value = value
+        self.path = path
 
     def warning(self, roots: Iterable[Named]) -> Values:
         """Return the warning, with the path to the value from one of the roots."""
@@ -66,7 +71,8 @@ def refused(value: Any, error: Exception) -> Obstacle:
 
 def walk(roots: Iterable[Named]) -> Iterator[Named]:
     """Yield each object that the roots hold with its path, the nearest first."""
-    pending, seen = deque(roots), {}
+    pending = deque(roots)
+    seen = {}
     while pending:
         path, value = pending.popleft()
         if id(value) in seen or type(value) in (int, float, str):

@@ -127,7 +127,8 @@ def _todays_name(module: str) -> str:
 
 
 def _read_array(file: Any, from_end: int, shape: Any, dtype: Any, order: str) -> Any:
-    array, position = importlib.import_module("numpy").empty(shape, dtype, order), file.tell()
+    array = importlib.import_module("numpy").empty(shape, dtype, order)
+    position = file.tell()
     file.seek(-from_end, os.SEEK_END)
     file.readinto(_bytes_of(array))
     file.seek(position)
@@ -150,7 +151,8 @@ class _Pickler(pickle.Pickler):
         self.held: list[Any] = []
         """The attributes of the model's own objects."""
         self.indexes = SavedIndexes()
-        self._own, self._has_threads = own_modules, has_threads
+        self._own = own_modules
+        self._has_threads = has_threads
         self._shared = {id(value): name for name, value in shared_objects().items()}
         self._unfilled: list[Any] = []
 
@@ -169,7 +171,8 @@ class _Pickler(pickle.Pickler):
             return _shared_object, (self._shared[id(value)],)
         if isinstance(value, type):
             return NotImplemented if _is_importable(value) else _reduce_class(value)
-        self.latest, is_own = value, kind.__module__ in self._own
+        is_own = kind.__module__ in self._own
+        self.latest = value
         self.addresses.add(id(value))
         idle_objects.expect_no_log_store(value)
         if is_own:
@@ -208,7 +211,8 @@ class _Pickler(pickle.Pickler):
     def _fillings(self) -> Iterable[Any]:
         # Pickle asks for one item ahead of writing, so two blanks pass before the end is certain.
         while self._unfilled:
-            generation, self._unfilled = self._unfilled, []
+            generation = self._unfilled
+            self._unfilled = []
             yield from (_Filling(generation), None, None)
 
 

@@ -68,7 +68,8 @@ def _rewrite(source: IO[bytes], target: IO[bytes], old: bytes, new: bytes) -> No
 
     The marks of its frames are left out, because their lengths would be wrong. They are optional.
     """
-    name, done = old.rpartition(b"/")[2], 0
+    name = old.rpartition(b"/")[2]
+    done = 0
     for opcode, value, start in pickletools.genops(source):
         content = value.encode("utf-8", "surrogatepass") if isinstance(value, str) else value
         if opcode.name == "FRAME":
@@ -96,8 +97,10 @@ class Relocated(io.RawIOBase):
 
     def __init__(self, file: IO[bytes], then: Values, now: Values) -> None:
         """Take two results of `place`. All copies have names of one length."""
-        self._file, self._has_moved = file, then["root"] != now["root"]
-        self._old, self._new = then["copy"].encode(), now["copy"].encode()
+        self._file = file
+        self._has_moved = then["root"] != now["root"]
+        self._old = then["copy"].encode()
+        self._new = now["copy"].encode()
 
     def readable(self) -> bool:
         """Return true."""
@@ -115,7 +118,8 @@ class Relocated(io.RawIOBase):
         Raises:
             Unusable: a path cannot be corrected.
         """
-        position, size = self._file.tell(), min(len(buffer), PIECE_BYTES)
+        position = self._file.tell()
+        size = min(len(buffer), PIECE_BYTES)
         before = min(position, len(self._old))
         self._file.seek(position - before)
         content = self._file.read(before + size + len(self._old))

@@ -92,8 +92,11 @@ class Schedule:
     def __init__(
         self, every: int | None, horizon: int, now: float, warm_up_end: int | None = None
     ) -> None:
-        self.every, self.horizon, self.warm_up_end = every, horizon, warm_up_end
-        self._began, self._due = now, now + FIRST_SECONDS
+        self.every = every
+        self.horizon = horizon
+        self.warm_up_end = warm_up_end
+        self._began = now
+        self._due = now + FIRST_SECONDS
         self._cost = 0.0
 
     def checkpoint_after(self, step: int, now: float) -> int | None:
@@ -127,7 +130,10 @@ def run_steps(
     began = awaited_at = time.monotonic()
     warm_up_end = request.get("warm_up_end")
     schedule = Schedule(request["checkpoint_every"], request["steps"], began, warm_up_end)
-    saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
+    saves = request["saves"]
+    due = None
+    snapshot = b""
+    evidence = list[str]()
     while stepper.length < request["steps"] and stepper.running:
         now = time.monotonic()
         if saves and change and change.apply and stepper.length > change.step:
@@ -146,13 +152,16 @@ def run_steps(
                 state_file.discard()
                 is_warm_up = stepper.length < (warm_up_end or 0)
                 stepper.report.warn(_of_warm_up(taken) if is_warm_up else taken)
-                saves, due = False, None
+                saves = False
+                due = None
             elif is_weighed and cost > max(SLIGHT_SECONDS, now - began):
                 state_file.discard()
                 stepper.report.warn(NOT_WORTH_IT)
-                schedule.warm_up_end = due = None
+                schedule.warm_up_end = None
+                due = None
             else:
-                snapshot, evidence = taken, []
+                snapshot = taken
+                evidence = []
             schedule.taken(now, time.monotonic())
         metrics = _step(stepper, change)
         yield {"step": stepper.length, "metrics": metrics}
@@ -239,7 +248,8 @@ def _snapshot(
     stepper: Stepper, module: str, *, has_threads: bool, has_intervention: bool
 ) -> bytes | Values:
     """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
-    own, variables = set(own_modules(module)), {}
+    own = set(own_modules(module))
+    variables = {}
     try:
         state = _state(stepper, own)
         variables = state.get("variables", {})
@@ -281,7 +291,8 @@ def _state(stepper: Stepper, own: set[str]) -> Values:
         }
     else:
         state = {STEPPER: vars(stepper), "variables": global_state.variables(own)}
-    state["generators"], state["written"] = generator_states(), dict(opened.written)
+    state["generators"] = generator_states()
+    state["written"] = dict(opened.written)
     state["changes"] = written.saved_changes(state_file.MAX_BYTES)
     return state
 
@@ -327,7 +338,8 @@ def _release_model(stepper: Stepper) -> None:
     Mesa keeps a counter of agent ids for each model, which would keep the new model alive.
     """
     counters_of_mesa().clear()
-    stepper.model = stepper.simulator = None
+    stepper.model = None
+    stepper.simulator = None
     gc.collect()
 
 

@@ -53,7 +53,9 @@ class History:
     """All that was put into an index and taken out of it."""
 
     def __init__(self, arrays: tuple[Any, ...] = ()) -> None:
-        self.arrays, self.changes, self.is_whole = arrays, bytearray(), True
+        self.arrays = arrays
+        self.changes = bytearray()
+        self.is_whole = True
 
     def note(self, kind: int, index: Any, key: Any, place: Any, held: Any = None) -> None:
         """Add a change. If that is impossible, the index works on but cannot be saved."""
@@ -122,8 +124,12 @@ def _watch(kind: Any) -> None:
             raise Unusable(EMPTIED)
         original["__setstate__"](index, state)
 
-    kind.insert, kind.add, kind.delete, kind.__setstate__ = insert, insert, delete, set_state
-    kind._create_idx_from_stream, kind._create_idx_from_array = from_stream, from_arrays  # noqa: SLF001
+    kind.insert = insert
+    kind.add = insert
+    kind.delete = delete
+    kind.__setstate__ = set_state
+    kind._create_idx_from_stream = from_stream  # noqa: SLF001
+    kind._create_idx_from_array = from_arrays  # noqa: SLF001
 
 
 def _history(index: Any) -> History:
@@ -154,7 +160,8 @@ class SavedIndexes:
 
     def state_of(self, value: Any) -> Values | None:
         """Return the attributes to save, if the value is an index or a layer of Mesa-Geo."""
-        kind, rtree = type(value), sys.modules.get(MODULE)
+        kind = type(value)
+        rtree = sys.modules.get(MODULE)
         if (kind.__module__, kind.__name__) == ("mesa_geo.geospace", "_AgentLayer"):
             state = dict(vars(value))
             agents = state.get("_id_to_agent")
@@ -164,7 +171,8 @@ class SavedIndexes:
             return state
         if rtree is None or not issubclass(kind, rtree.Index):
             return None
-        state, objects = dict(vars(value)), self._objects.get(id(value), {})
+        state = dict(vars(value))
+        objects = self._objects.get(id(value), {})
         if issubclass(kind, rtree.RtreeContainer):
             objects = {key: held for key, (_, held) in state["_objects"].items()}
             state["_objects"] = _ByAddress(state["_objects"], objects)
@@ -199,7 +207,9 @@ class _Tree:
 
     def __init__(self, index: Any, objects: Objects) -> None:
         """Raises `Obstacle` if the tree cannot be built again."""
-        rtree, self.index, self.objects = sys.modules[MODULE], index, objects
+        rtree = sys.modules[MODULE]
+        self.index = index
+        self.objects = objects
         if (index.properties.storage, index.properties.type) != (rtree.RT_Memory, rtree.RT_RTree):
             what = "an Rtree index on disk, or a TPR-tree"
             raise Obstacle(what, "Use an ordinary Index() without a file name.", index)
@@ -248,6 +258,8 @@ def _rebuilt(
 
 def _ids(index: Any) -> list[int]:
     """Return the ids of all entries, in the order in which queries find them."""
-    n, low, high = index.properties.dimension, -math.inf, math.inf
+    n = index.properties.dimension
+    low = -math.inf
+    high = math.inf
     everywhere = [low] * n + [high] * n if index.interleaved else [low, high] * n
     return list(sys.modules[MODULE].Index.intersection(index, everywhere))

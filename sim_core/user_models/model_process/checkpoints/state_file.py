@@ -31,7 +31,8 @@ MAX_SMALL_BYTES = 2**22
 MAX_BYTES = 2**30
 """The limit of a state after compression. That size is estimated, so the limit is half of what the
 ledger can count."""
-PIECE_BYTES, SAMPLE_BYTES = 2**20, 2**11
+PIECE_BYTES = 2**20
+SAMPLE_BYTES = 2**11
 POLL_SECONDS = 0.005
 
 
@@ -74,7 +75,8 @@ class StateWriter:
             remedy = "Free space there, or set TMPDIR to another folder."
             what = "more than the temporary folder takes"
             raise Obstacle(what, remedy, path=str(error.strerror)) from error
-        self.small, self.is_large = bytearray(), True
+        self.small = bytearray()
+        self.is_large = True
 
 
 def _estimate(view: memoryview) -> int:

@@ -90,7 +90,8 @@ def _changed() -> Iterator[tuple[str, int]]:
         folder = pending.pop()
         known = stamps.get(folder, {})
         for name in {*os.listdir(folder), *known} - {"", BYTECODE}:  # noqa: PTH208
-            path, was = f"{folder}/{name}", known.get(name)
+            path = f"{folder}/{name}"
+            was = known.get(name)
             now = _stamp(path)
             if stat.S_ISDIR(now[0]):
                 pending.append(path)

@@ -48,7 +48,8 @@ class Moment(NamedTuple):
     @classmethod
     def now(cls) -> Moment:
         """Read the clocks."""
-        children, own = resource.getrusage(resource.RUSAGE_CHILDREN), time.thread_time()
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
+        own = time.thread_time()
         others = time.process_time() - own + children.ru_utime + children.ru_stime
         return cls(time.perf_counter(), _waited_seconds(), own, others)
 
@@ -61,7 +62,8 @@ class Clock:
     """Times one run. The script knows it as `_clock`."""
 
     def __init__(self, instrument: Instrument) -> None:
-        self._instrument, self._steps = instrument, array("d")
+        self._instrument = instrument
+        self._steps = array("d")
         self.run: Values = {}
         self.loading: Values = {}
 

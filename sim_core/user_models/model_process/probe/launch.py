@@ -24,8 +24,10 @@ def measure(request: Request, folder: Path) -> Iterator[Response]:
     Raises:
         Unusable: the first run has failed.
     """
-    order, top = request["order"], copy()["top"]
-    file, findings = Path(top, "__pycache__", "order.json"), Path(top, "__pycache__", "found.jsonl")
+    order = request["order"]
+    top = copy()["top"]
+    file = Path(top, "__pycache__", "order.json")
+    findings = Path(top, "__pycache__", "found.jsonl")
     libraries = list(first_libraries(ast.parse(request["source"]))) if "source" in request else []
     file.write_text(json.dumps(dict(order, findings=str(findings), libraries=libraries)), "utf-8")
     findings.write_bytes(b"")

@@ -49,15 +49,18 @@ class Memory(Instrument):
 
     def __init__(self, n_steps: int, seconds: float) -> None:
         """`n_steps` and `seconds` are those of the same run without tracemalloc."""
-        self._half, self._first_seconds = n_steps // 2, seconds / 10
+        self._half = n_steps // 2
+        self._first_seconds = seconds / 10
         self._n_frames = next(n for below, n in FRAMES if seconds < below)
         self._snapshots: list[Snapshot] = []
         self._middle: Snapshot | None = None
         self._objects: Counter[str] = Counter()
         self._outermost: FrameType | None = None
-        self._is_over, self._lock = threading.Event(), threading.Lock()
+        self._is_over = threading.Event()
+        self._lock = threading.Lock()
         self._watcher = threading.Thread(target=self._watch, daemon=True)
-        self._began = self._own_bytes = 0.0
+        self._began = 0.0
+        self._own_bytes = 0.0
 
     def begin(self) -> None:
         """Start tracing."""
@@ -105,7 +108,8 @@ class Memory(Instrument):
         return {"memory": memory, "objects": self._objects.most_common(MAX_STACKS)}
 
     def _watch(self) -> None:
-        due_seconds, due_bytes = self._first_seconds, float(MIN_BYTES)
+        due_seconds = self._first_seconds
+        due_bytes = float(MIN_BYTES)
         while not self._is_over.wait(POLL_SECONDS):
             held = tracemalloc.get_traced_memory()[0] - self._own_bytes
             is_late = self._half < 1 and time.perf_counter() - self._began > due_seconds
@@ -116,7 +120,8 @@ class Memory(Instrument):
 
     def _snapshot(self) -> Snapshot:
         with self._lock:
-            seconds, used = time.perf_counter() - self._began, time.thread_time()
+            seconds = time.perf_counter() - self._began
+            used = time.thread_time()
             taken = Snapshot(seconds, _stacks())
             self._snapshots.append(taken)
             self._own_bytes = max(0, tracemalloc.get_traced_memory()[0] - taken.size)

@@ -30,7 +30,8 @@ def main(order_file: str) -> None:
         with Path(order["findings"]).open("a", encoding="utf-8") as file:
             file.write(json.dumps(found) + "\n")
 
-    instrument, folder = _instrument(order), Path.cwd()
+    instrument = _instrument(order)
+    folder = Path.cwd()
     first, *second = (_main_of(text, instrument) for text in order["scripts"])
     clock = Clock(instrument)
     clock.start()

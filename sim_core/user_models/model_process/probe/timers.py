@@ -67,7 +67,8 @@ class Timers(Instrument):
         return {"timers": self._functions, "defined": sorted(self._defined)}
 
     def _new_timer(self) -> type:
-        every, now = self._seconds, time.perf_counter
+        every = self._seconds
+        now = time.perf_counter
 
         class Timer:
             __slots__ = ("_began", "_seconds")
@@ -90,7 +91,8 @@ class Timers(Instrument):
         text = source if isinstance(source, bytes) else source.encode()
         if not is_own and not any(f"def {n.rpartition('.')[2]}".encode() in text for n in names):
             return None
-        tree, n_before = ast.parse(source, file), len(self._functions)
+        tree = ast.parse(source, file)
+        n_before = len(self._functions)
         for qualified, node in list(_functions_in(tree)):
             self._defined.update([qualified] if is_own else [])
             if asked := [name for name in names if f".{module}.{qualified}".endswith(f".{name}")]:

@@ -74,7 +74,8 @@ class Members:
 
     def note(self, step: Any, found: dict[str, Block], every: int | None) -> None:
         """Keep a step, and drop the step before it unless that is an Nth."""
-        is_new, self._last_step = step != self._last_step, step
+        is_new = step != self._last_step
+        self._last_step = step
         stays = is_new and every is not None and every > 0 and (self._n_noted - 1) % every == 0
         for name, block in found.items():
             for key, values in block.columns.items():
@@ -193,11 +194,14 @@ def _collected(model: Any, collector: Any, every: int) -> Blocks:
     reporters.update(getattr(collector, "agenttype_reporters", {}))
     names = {kind: _column_names(kind, reporters) for kind in reporters}
     notes = notes_on_agents(collector)
-    noted, kept, blocks = notes["types"], notes.get("agents") or CollectedAgents(), Blocks()
+    noted = notes["types"]
+    kept = notes.get("agents") or CollectedAgents()
+    blocks = Blocks()
     steps = chosen(list({**of_all, **of_types}), every)
     if "steps" not in notes:  # they are counted, and Mesa has only the last one
         classes = {kind.__name__: kind for kind in reporters}
-        of_all, steps = {}, list(kept.steps)
+        of_all = {}
+        steps = list(kept.steps)
         of_types = {s: {classes[k]: rows for k, (rows, _) in kept.steps[s].items()} for s in steps}
     for step in steps:
         records = {**({object: of_all[step]} if step in of_all else {}), **of_types.get(step, {})}

@@ -70,7 +70,8 @@ def named_attributes(
     """
     values = {}
     for name in names:
-        value, parts = model, name.split(".")
+        value = model
+        parts = name.split(".")
         for depth, part in enumerate(parts):
             try:
                 value = _part_of(value, part)

@@ -71,7 +71,8 @@ def notes_of(collector: Any) -> Values:
 
 def catch_up(collector: Any, model: Any) -> None:
     """Note a collection that has passed unseen, as in a subclass with a `collect` of its own."""
-    notes, newest = notes_of(collector), _newest(collector)
+    notes = notes_of(collector)
+    newest = _newest(collector)
     unseen = [step for step, kind, _ in newest if (step, kind.__name__) not in notes["types"]]
     if unseen or _n_rows(collector) > notes.get("n_rows", 0):
         _note(collector, model, *unseen[:1])
@@ -84,7 +85,8 @@ def _n_rows(collector: Any) -> int:
 def _note(collector: Any, model: Any, step: Any = None) -> None:
     notes = vars(collector)[NOTES] = notes_of(collector)
     notes["steps"].append(clock_of(model, len(notes["steps"])) if step is None else step)
-    notes["n_rows"], newest = _n_rows(collector), _newest(collector)
+    notes["n_rows"] = _n_rows(collector)
+    newest = _newest(collector)
     if not newest:
         return
     records = getattr(collector, "_agent_records", None) or collector._agenttype_records  # noqa: SLF001
@@ -114,12 +116,14 @@ def notes_on_agents(collector: Any) -> Values:
 def _note_agents(
     notes: Values, model: Any, newest: list[tuple[Any, type, list[Any]]], number: int
 ) -> None:
-    step, by_class = newest[0][0], {kind.__name__: rows for _, kind, rows in newest}
+    step = newest[0][0]
+    by_class = {kind.__name__: rows for _, kind, rows in newest}
     notes.setdefault("agents", CollectedAgents()).note(step, by_class, number, _WATCH["every"])
     for reader in _WATCH["readers"]:
         reader(model, step, notes)
     for key, kind, rows in newest:
-        ids, name = list(map(itemgetter(1), rows)), kind.__name__
+        ids = list(map(itemgetter(1), rows))
+        name = kind.__name__
         if name not in notes["last"] or ids != notes["last"][name][0]:
             notes["last"][name] = ids, types_of(ids, model, kind)
         notes["types"][key, name] = notes["last"][name]

@@ -115,9 +115,11 @@ def random_state(model: Any) -> list[object]:
 def undisturbed(model: Any) -> Iterator[None]:
     """Undo what a block draws from a model's generators, and what it assigns to its attributes."""
     own = getattr(model, "__dict__", {})
-    attributes, numpy = dict(own), sys.modules.get("numpy.random")
+    attributes = dict(own)
+    numpy = sys.modules.get("numpy.random")
     plain, bits = _generators(model)
-    states, bit_states = [each.getstate() for each in plain], [each.state for each in bits]
+    states = [each.getstate() for each in plain]
+    bit_states = [each.state for each in bits]
     numpy_state = numpy.get_state() if numpy else None
     try:
         yield
@@ -150,7 +152,10 @@ class Collector:
     """One DataCollector of a model."""
 
     def __init__(self, name: str, collector: Any, model: Any, report: Report) -> None:
-        self.name, self.collector, self.model, self.report = name, collector, model, report
+        self.name = name
+        self.collector = collector
+        self.model = model
+        self.report = report
         self.mark: tuple[int, Any] = (0, None)
         self.current: Any = None
         """The collector, or a copy, with the values of the last step. None if it has none."""
@@ -172,7 +177,8 @@ class Collector:
 
     def after_step(self, *, is_read_again: bool, is_declared: bool = False) -> Values:
         """Return the values of the step, or none if the model did not collect in it."""
-        (size, rows), previous = self._mark(), self.current
+        (size, rows) = self._mark()
+        previous = self.current
         if size == self.mark[0] and rows is self.mark[1]:
             self.current = None
             return {}
@@ -186,9 +192,11 @@ class Collector:
 
         If the user has asked for the values at the end, warn only of those that are lost.
         """
-        before, collected = numbers_of(previous), numbers_of(self.collector)
+        before = numbers_of(previous)
+        collected = numbers_of(self.collector)
         if changed := collected.items() - before.items():
-            after, count = numbers_of(self.current), mesa_count(self.model)
+            after = numbers_of(self.current)
+            count = mesa_count(self.model)
             if not all(v == after.get(name) and (is_declared or v == count) for name, v in changed):
                 self.report.warn(NOT_FIRST | {"subjects": [self.name]})
 

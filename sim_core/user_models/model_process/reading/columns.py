@@ -33,7 +33,8 @@ from typing import Any
 
 from ..protocol import Values
 
-MAX_DEPTH, MAX_FIELDS = 6, 200
+MAX_DEPTH = 6
+MAX_FIELDS = 200
 MISSING = ("NoneType", "NAType", "NaTType", "MaskedConstant")
 KINDS: tuple[tuple[Any, str], ...] = (
     (bool, "bool"), (Integral, "int"), (Real, "float"), ((str, Enum), "text"),
@@ -82,7 +83,8 @@ class Encoder:
     """Encodes one column, and notes its size and whether values became text."""
 
     def __init__(self) -> None:
-        self.has_made_text, self.n_bytes = False, 0
+        self.has_made_text = False
+        self.n_bytes = 0
 
     def encode(self, values: Any, depth: int = 0) -> Values:
         """Return a sequence or an array as a column.
@@ -227,7 +229,8 @@ def compact(values: Sequence[Any]) -> Sequence[Any]:
 
 def estimated_bytes(values: Sequence[Any], depth: int = 0) -> float:
     """Return the size of a column before Base64, going by a few of its values."""
-    sample, size = values[:: 1 + len(values) // 8], 0.0
+    sample = values[:: 1 + len(values) // 8]
+    size = 0.0
     for value in sample:
         if type(value).__name__ == "ndarray":
             size += value.size * (1 if value.dtype.kind == "b" else 8)

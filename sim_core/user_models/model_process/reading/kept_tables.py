@@ -12,7 +12,8 @@ from .report import MAX_DEPTH, MAX_NESTED, Report, fields_of
 
 MAX_BYTES = MAX_LINE_BYTES * 3 // 4
 """The limit of all tables of a run, in Base64. They must fit into one response."""
-MAX_TABLES, MAX_COLUMNS = 50, 2_000
+MAX_TABLES = 50
+MAX_COLUMNS = 2_000
 SCALARS = (int, float, str, bool, type(None))
 RAGGED = doubt("ragged-table", "The table {subject} is not kept, as its columns differ in length.")
 TOO_LARGE = doubt(
@@ -86,7 +87,8 @@ def _of_records(items: Iterable[Any]) -> Values | None:
 
 
 def _of_data_frame(frame: Any) -> Values:
-    index, columns = frame.index, Values()
+    index = frame.index
+    columns = Values()
     is_plain = index.names == [None] and type(index).__name__ == "RangeIndex" and index.start == 0
     levels = [] if is_plain else [index.get_level_values(k) for k in range(index.nlevels)]
     of_index = [("index" if each.name is None else each.name, each) for each in levels]

@@ -324,7 +324,8 @@ def summarise(values: Sequence[Any]) -> Values:
     types = set(map(type, values))
     if values and types <= {int, bool}:
         distinct = set(values)
-        low, high = min(distinct), max(distinct)
+        low = min(distinct)
+        high = max(distinct)
         if max(-low, high) * len(values) < 2**53:  # a sum of floats would be as exact
             return {"mean": sum(values) / len(values), "min": float(low), "max": float(high)}
     if values and types <= {int, float, bool}:

@@ -72,7 +72,8 @@ def metrics_of(
     """
     if model is None and not attributes and is_plain_dict(value):  # which holds no table
         return report.flatten(value)
-    holder, members = value if model is None else model, dict[str, Block]()
+    holder = value if model is None else model
+    members = dict[str, Block]()
     named = named_attributes(holder, attributes, members=members)
     keep(
         report,

@@ -103,9 +103,11 @@ def _numbers(lines: list[str], delimiter: str) -> Numbers | None:
     if not columns:
         return None
     title = above.lstrip().lstrip("#")
-    n, first = len(columns), columns[0]
+    n = len(columns)
+    first = columns[0]
     is_numbered = first in (list(range(len(first))), list(range(1, len(first) + 1)))
-    cells, aligned = _split(title, delimiter), re.split(r"\t|\s\s+", title)
+    cells = _split(title, delimiter)
+    aligned = re.split(r"\t|\s\s+", title)
     # The row numbers of R and pandas have no heading.
     for header, width in ((cells, n), (aligned, n), (cells, n - is_numbered)):
         names = [name.strip() for name in header if name.strip()]
@@ -230,7 +232,8 @@ def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
 
     Among rows with names, `mean` or `total` may be a result like any other. It goes only if it is their sum.
     """
-    firsts, n = [next(filter(None, row), "") for row in rows], len(rows)
+    firsts = [next(filter(None, row), "") for row in rows]
+    n = len(rows)
     while n > 1:
         is_total = TOTAL.fullmatch(firsts[n - 1]) and firsts.count(firsts[n - 1]) == 1
         if not (is_total or is_summary(rows[n - 1], rows)):
@@ -253,7 +256,8 @@ def _name_rows(labels: Sequence[Any]) -> bool:
 
 def _columns(lines: list[list[str]], delimiter: str, report: Report) -> Values:
     """Return the columns under a header. If the first one has names, it names the rows."""
-    header, rows = lines[0], [[_cell(cell, delimiter) for cell in row] for row in lines]
+    header = lines[0]
+    rows = [[_cell(cell, delimiter) for cell in row] for row in lines]
     labels = [row[0] for row in rows[1:]]
     has_labels = _name_rows(labels)
     if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):

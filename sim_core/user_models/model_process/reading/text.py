@@ -129,7 +129,9 @@ def _table_at_end(text: str) -> Values:
 
 def _named(text: str, report: Report) -> Values:
     """Return the JSON object that ends a text, or else its last object and `name: value` lines."""
-    text, found, end = text.strip(), Values(), 0
+    text = text.strip()
+    found = Values()
+    end = 0
     for start in [
         match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
     ]:
@@ -214,7 +216,8 @@ def _pairs(line: str) -> list[tuple[str, str]]:
     pairs = []
     for part in parts:
         if separators := list(SEPARATOR.finditer(part)):
-            name, value = part[: separators[-1].start()], part[separators[-1].end() :]
+            name = part[: separators[-1].start()]
+            value = part[separators[-1].end() :]
             if any(map(str.isalpha, name)) and value.strip() and name.count("(") == name.count(")"):
                 pairs.append((name.strip("-*= \t"), value.strip()))
     # In "Ward A: wait=1, busy=2", the heading belongs to both names.
@@ -229,7 +232,8 @@ def _spaced(text: str, report: Report) -> Values:
 
 def _spaced_pairs(line: str) -> list[tuple[str, str]]:
     for pattern in SPACED_PAIRS:
-        pairs, end = [], 0
+        pairs = []
+        end = 0
         while pair := pattern.match(line, end):
             pairs.append((pair[1], pair[2]))
             end = pair.end()
@@ -257,7 +261,9 @@ class ResultFile:
     def __init__(self, pattern: str, names: Sequence[str] = (), patterns: Patterns = None) -> None:
         if Path(pattern).is_absolute():
             raise Unusable(f"collect.file={pattern} must be relative, or runs would share the file")
-        self.pattern, self.names, self.folder = pattern, names, Path.cwd()
+        self.pattern = pattern
+        self.names = names
+        self.folder = Path.cwd()
         self.patterns = patterns
         self.before = self._matches()
         self.old_content = b""
@@ -294,7 +300,8 @@ class ResultFile:
         if not self._may_be_extended(path):
             opened.note_output(path)
         try:
-            content, suffix = path.read_bytes(), path.suffix.lower()
+            content = path.read_bytes()
+            suffix = path.suffix.lower()
             found = parse_file(content, suffix, report, self.names, self.patterns)
         except RecursionError:
             raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
@@ -353,7 +360,8 @@ def parse_file(
         return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
     if suffix in (".csv", ".tsv"):
         return csv_columns(text, report, names)
-    named, numbers = _named(text, report), numbers_in(text)
+    named = _named(text, report)
+    numbers = numbers_in(text)
     is_single = numbers is not None and len(numbers.columns) == len(numbers.columns[0]) == 1
     if numbers is not None and (names or not is_single):
         if names:

@@ -176,7 +176,8 @@ def common_factors(numbers: Iterable[float], target: str) -> dict[str, Fraction]
     A number without a unit is a count beside `k` or `million`. Otherwise it has the unit of the
     others, provided that they agree or that its size does not depend on it.
     """
-    units, is_bare = {target: None}, False
+    units = {target: None}
+    is_bare = False
     for number in numbers:
         units[unit_of(number)] = None
         is_bare = is_bare or (not unit_of(number) and number != 0 and math.isfinite(number))

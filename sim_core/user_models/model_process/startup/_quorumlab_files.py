@@ -47,8 +47,14 @@ else:  # `sitecustomize` has imported this file, outside any package
 
 JOURNAL = "QUORUMLAB_JOURNAL"
 """The variable that names the journal."""
-READ, WRITE, UPDATE, APPEND, MISS, LIST = "r", "w", "+", "a", "m", "l"
-"""The kinds of access. `WRITE` discards the old content of a file, and `UPDATE` may keep it."""
+# The kinds of access. `WRITE` discards the old content of a file, and `UPDATE` may keep it.
+READ = "r"
+WRITE = "w"
+UPDATE = "+"
+APPEND = "a"
+MISS = "m"
+LIST = "l"
+
 FOREIGN = (
     "<",
     os.path.dirname(os.__file__),
@@ -67,7 +73,9 @@ NEEDS_A_TREE = ("os.link", "os.rmdir")
 EVENTS = frozenset(
     ("open", "import", "os.listdir", "os.scandir", "os.rename", "os.symlink", "subprocess.Popen")
 ).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
-TYPE_BITS, REGULAR_FILE, FOLDER = 0o170000, 0o100000, 0o040000  # as in the module `stat`
+TYPE_BITS = 0o170000  # these three are as in the module `stat`
+REGULAR_FILE = 0o100000
+FOLDER = 0o040000
 _stat = os.stat
 
 
@@ -202,7 +210,8 @@ class Watch:
         if path == self.journal or not _is_own(path):
             return
         if "/__pycache__/" in path:
-            path, flags = links.lasting_path(use.source_of(path), self.top), os.O_RDONLY
+            path = links.lasting_path(use.source_of(path), self.top)
+            flags = os.O_RDONLY
         try:
             found = _stat(path)
         except (OSError, ValueError):  # the model's own call reports it
@@ -210,7 +219,8 @@ class Watch:
         if found and found.st_mode & TYPE_BITS != REGULAR_FILE:
             return
         stamp = [found.st_size, found.st_mtime_ns] if found else None
-        access, is_new = flags & os.O_ACCMODE, flags & os.O_CREAT and not found
+        access = flags & os.O_ACCMODE
+        is_new = flags & os.O_CREAT and not found
         if access != os.O_WRONLY and not is_new and not flags & os.O_TRUNC:
             self.note(READ if found else MISS, path, stamp)
         if access == os.O_RDONLY:
@@ -229,7 +239,8 @@ class _Question:
     """
 
     def __init__(self, original: Any, watch: Watch) -> None:
-        self._original, self._watch = original, watch
+        self._original = original
+        self._watch = watch
 
     def ask(self, path: Any, *arguments: Any, **options: Any) -> Any:
         if not use.is_called_by_quorumlab(sys._getframe().f_back):

@@ -65,11 +65,13 @@ def target_of(path: str) -> str | None:
 def _first_link(path: str, top: str) -> tuple[str, str, str] | None:
     """Return the first link in the copy that a path passes, its target, and the rest of the path."""
     if path.startswith(f"{top}/"):
-        place, rest = top, path[len(top) :]
+        place = top
+        rest = path[len(top) :]
     elif path.startswith("/"):  # such as each file of a library
         return None
     else:
-        place, rest = os.getcwd().rstrip("/"), path
+        place = os.getcwd().rstrip("/")
+        rest = path
     while rest:
         name, _, rest = rest.partition("/")
         if name == "..":

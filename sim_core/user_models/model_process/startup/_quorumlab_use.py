@@ -38,8 +38,11 @@ PATH = "path"
 """A file, or the existence of a folder."""
 TREE = "tree"
 """A folder with all that is in it."""
-MODULE, IMPORTS_FROM = "module", "imports from"
-UNSEEN, CALLS_PYTHON, STARTED = "unseen", "calls Python", "started"
+MODULE = "module"
+IMPORTS_FROM = "imports from"
+UNSEEN = "unseen"
+CALLS_PYTHON = "calls Python"
+STARTED = "started"
 USES = frozenset((PATH, TREE, MODULE, IMPORTS_FROM, UNSEEN, CALLS_PYTHON, STARTED))
 OPEN_THROUGH_PYTHON = (
     *("numpy.", "scipy.", "pandas.", "sklearn.", "statsmodels.", "threadpoolctl."),
@@ -67,7 +70,8 @@ class SearchWatch:
 
     def __init__(self, note: Callable[[str, str], None], is_own: Callable[[str], bool]) -> None:
         """`is_own` tells whether a path may belong to the project."""
-        self._note, self._is_own = note, is_own
+        self._note = note
+        self._is_own = is_own
 
     def install(self) -> None:
         """Start watching."""

@@ -20,7 +20,8 @@ if __name__ == "sitecustomize":
     # A script in `model_process` is quorumlab's own, and decides itself whether to watch.
     if hasattr(sys, "addaudithook") and not sys.argv[0].startswith(os.path.dirname(folder)):
         _show_position(os.environ.get("QUORUMLAB_POSITION", "") + "/stack")  # type: ignore[no-untyped-call]
-        watch, use = __import__("_quorumlab_files").Watch(), __import__("_quorumlab_use")
+        watch = __import__("_quorumlab_files").Watch()
+        use = __import__("_quorumlab_use")
         watch.install()
         use.SearchWatch(watch.note, watch.may_be_of_project).install()
         watch.note(use.STARTED, "")

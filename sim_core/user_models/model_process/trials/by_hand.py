@@ -36,7 +36,8 @@ def run_script(text: str, folder: Path) -> Iterator[Response]:
     top = copy()["top"]
     file = Path(top, "__pycache__", "repeat_run.py")
     file.write_text(text, "utf-8")
-    command, pipe = [sys.executable, str(file)], subprocess.PIPE
+    command = [sys.executable, str(file)]
+    pipe = subprocess.PIPE
     last: Response = {}
     extras: Values = {}
     with subprocess.Popen(command, stdout=pipe, cwd=folder, env=plain_environment(top)) as process:  # noqa: S603
@@ -56,7 +57,8 @@ def run_script(text: str, folder: Path) -> Iterator[Response]:
 def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
     """Yield what a process prints until it ends. A child of it may keep the pipe open for longer."""
     assert process.stdout is not None
-    pipe, rest = process.stdout.fileno(), b""
+    pipe = process.stdout.fileno()
+    rest = b""
     while True:
         has_ended = process.poll() is not None
         is_ready = select.select([pipe], [], [], 0 if has_ended else POLL_SECONDS)[0]

@@ -36,8 +36,11 @@ from ..calling.stepping import Stepper
 from ..protocol import Unusable, Values, format_error, is_own_file
 from ..reading.attributes import optional
 
-SECONDS, SECONDS_IF_NAMED = 0.5, 10.0
-"""How long the model is stepped for a missing attribute to appear: the latter if its code has that name."""
+# How long the model is stepped for a missing attribute to appear: the latter if its code has that
+# name.
+SECONDS = 0.5
+SECONDS_IF_NAMED = 10.0
+
 OF_AGENTS = (
     "intervention.{path}: `{name}` belongs to the agents, not to the model. To change it, write a "
     "function that loops over them, and name it: intervention.apply=FILE.py:FUNCTION"

@@ -46,7 +46,8 @@ def run_own_way(stepper: Stepper, way: Values) -> Response:
 
 
 def _stop_after(model: Any, n_steps: int) -> None:
-    step, taken = model.step, list[None]()
+    step = model.step
+    taken = list[None]()
 
     def counted(*arguments: Any, **keywords: Any) -> Any:
         returned = step(*arguments, **keywords)

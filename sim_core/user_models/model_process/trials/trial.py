@@ -55,8 +55,10 @@ OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
 """The events that act on a link itself, and not on its target."""
 STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
 SAMPLE_SECONDS = 0.1
-LEAST_STEPS, MOST_STEPS = 5, 20
-"""A model with collectors takes at least `LEAST_STEPS`, and goes on while it is unclear when it collects."""
+# A model with collectors takes at least `LEAST_STEPS`, and goes on while it is unclear when it
+# collects.
+LEAST_STEPS = 5
+MOST_STEPS = 20
 
 
 class _Guard:
@@ -109,7 +111,8 @@ def _is_called_by_the_model() -> bool:
 
 def try_out(stepper: Stepper, horizon: int) -> Values:
     """Take the first steps, and return the fields of quorumlab's `FirstLook`."""
-    running, stepper.reads_dictionaries = _kind_of_running(stepper.model), True
+    running = _kind_of_running(stepper.model)
+    stepper.reads_dictionaries = True
     orders = [_Order(each) for each in stepper.find_collectors()]
     for order in orders:
         order.watch(orders)
@@ -144,7 +147,8 @@ def _has_dictionaries(stepper: Stepper) -> bool:
 
 def sample_tables(stepper: Stepper, horizon: int) -> Response:
     """Return the tables of the first steps with all their collections, and the number of these steps."""
-    stepper.every, end = 1, time.monotonic() + SAMPLE_SECONDS
+    stepper.every = 1
+    end = time.monotonic() + SAMPLE_SECONDS
     while stepper.running and stepper.length < min(horizon, LEAST_STEPS):
         stepper.step()
         if time.monotonic() > end:
@@ -171,19 +175,24 @@ class _Order:
     """Compares what a model collects in a step with its values before and after that step."""
 
     def __init__(self, collector: Collector) -> None:
-        self.collector, self.changed_later = collector, set[str]()
-        self._has_changed_before = self._has_changed_after = self._has_drawn_after = False
+        self.collector = collector
+        self.changed_later = set[str]()
+        self._has_changed_before = False
+        self._has_changed_after = False
+        self._has_drawn_after = False
         self._has_collected = False
         self._follows_a_change = False
         """Whether a reporter of any collector had changed in a step when this one collected."""
-        self._before, self._states = self._read(), [random_state(collector.model)]
+        self._before = self._read()
+        self._states = [random_state(collector.model)]
         self._unchanged = set(self._before)
         self._counted: dict[str, str] = {}
         """The reporters that give Mesa's count of steps, which rises before the model's step()."""
 
     def watch(self, orders: list[_Order]) -> None:
         """Look at the reporters of all these orders whenever this one's collector collects."""
-        own, model = self.collector.collector, self.collector.model
+        own = self.collector.collector
+        model = self.collector.model
 
         def note(collector: Any, *_: Any, **__: Any) -> None:
             if collector is own:
@@ -221,11 +230,9 @@ class _Order:
 
     def after_step(self, step: int) -> None:
         """Note the evidence of a step."""
-        states, before, after = (
-            [*self._states, random_state(self.collector.model)],
-            self._before,
-            self._read(),
-        )
+        states = [*self._states, random_state(self.collector.model)]
+        before = self._before
+        after = self._read()
         if self.collector.current is not None:
             self._has_collected = True
             self._has_drawn_after |= states[0] == states[-2] != states[-1]
@@ -240,7 +247,8 @@ class _Order:
                 elif name in before:
                     self.changed_later.add(name)
         self._unchanged = {name for name in self._unchanged if before.get(name) == after.get(name)}
-        self._before, self._states = after, states[-1:]
+        self._before = after
+        self._states = states[-1:]
 
     def _note_count(self, *_: Any, **__: Any) -> None:
         count = mesa_count(self.collector.model)

@@ -11,11 +11,9 @@ import tempfile
 
 def work_in_a_copy(project: str) -> str:
     """Go on in a temporary copy of the project, so that editing its files changes none of yours."""
-    top, project, start = (
-        os.path.realpath(tempfile.mkdtemp()),
-        os.path.abspath(project),
-        os.getcwd(),
-    )
+    top = os.path.realpath(tempfile.mkdtemp())
+    project = os.path.abspath(project)
+    start = os.getcwd()
     atexit.register(shutil.rmtree, top, ignore_errors=True)
     print("working in a temporary copy, which is removed at the end", file=sys.stderr)
 
@@ -58,7 +56,8 @@ def edit(top: str, path: str, line: int, old: str, new: str) -> None:
         sys.exit(f"{path} leads out of the copy, so it is not edited")
     with open(path, "rb") as file:
         lines = file.read().splitlines(keepends=True)
-    before, rest = b"".join(lines[: line - 1]), b"".join(lines[line - 1 :])
+    before = b"".join(lines[: line - 1])
+    rest = b"".join(lines[line - 1 :])
     was, now = (text.encode(errors="surrogateescape") for text in (old, new))
     if not rest.startswith(was):
         sys.exit(f"{path} has changed since the run: line {line} was {old!r}")

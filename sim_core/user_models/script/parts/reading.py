@@ -76,7 +76,8 @@ def look_up(thing: Any, name: str) -> list[float] | None:
 
 def parts(thing: Any, name: str) -> Iterator[tuple[Any, Any]]:
     """Yield the keys and values of a dictionary, table or tuple, or an object's attribute."""
-    kind, first = type(thing), name.partition(".")[0]
+    kind = type(thing)
+    first = name.partition(".")[0]
     if hasattr(kind, "items"):
         yield from thing.items()
         if hasattr(kind, "iloc") and thing.shape[1:] == (2,):  # names and values
@@ -158,7 +159,8 @@ class AgentsByState(dict):  # type: ignore[type-arg]
 def summary(values: Any) -> dict[str, float] | None:
     """Return mean, minimum and maximum over the agents that have a value, and count their states."""
     values = list(values)
-    found, result = [numbers(value) for value in values], {}
+    found = [numbers(value) for value in values]
+    result = {}
     if all(found):
         defined = [each[0] for each in found if each and not math.isnan(each[0])] or [math.nan]
         result = {"mean": sum(defined) / len(defined), "min": min(defined), "max": max(defined)}

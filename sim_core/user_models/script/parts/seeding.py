@@ -17,7 +17,8 @@ def seed_numba(for_numpy: int, for_random: int) -> None:
 
 def seed_mesa(first: int, seed: int, before_first: Any = None) -> None:
     """Give seeds to the Mesa models that get none from the model's own code."""
-    mesa, made = importlib.import_module("mesa.model"), list[None]()
+    mesa = importlib.import_module("mesa.model")
+    made = list[None]()
 
     def next_seed() -> int:
         if len(made) > 1:
@@ -42,7 +43,8 @@ def seed_mesa(first: int, seed: int, before_first: Any = None) -> None:
 
     def new(cls: Any, *arguments: Any, **keywords: Any) -> Any:  # before Mesa 3
         made.append(None)
-        state, model = random.getstate(), old_new(cls, *arguments, **keywords)
+        state = random.getstate()
+        model = old_new(cls, *arguments, **keywords)
         if keywords.get("seed") is None and random.getstate() == state:
             return old_new(cls, *arguments, **dict(keywords, seed=next_seed()))
         return model
@@ -50,8 +52,10 @@ def seed_mesa(first: int, seed: int, before_first: Any = None) -> None:
     def original(function: Any) -> Any:  # a benchmark executes many runs in one process
         return getattr(function, "without_seeds", function)
 
-    old_init, old_new = original(mesa.Model.__init__), original(mesa.Model.__new__)
-    vars(init)["without_seeds"], vars(new)["without_seeds"] = old_init, old_new
+    old_init = original(mesa.Model.__init__)
+    old_new = original(mesa.Model.__new__)
+    vars(init)["without_seeds"] = old_init
+    vars(new)["without_seeds"] = old_new
     parameters = inspect.signature(old_init).parameters
     if "rng" in parameters:
         mesa.Model.__init__ = init

@@ -61,7 +61,8 @@ def run_as_main(path: str, notebook: str | None = None) -> Any:
     """Execute a script as `python PATH` does, or a notebook's code in its folder. Return its module."""
     module = types.ModuleType("__main__")
     module.__dict__["_this_script"], sys.modules["__main__"] = sys.modules["__main__"], module
-    sys.argv[:], path = [path], os.path.abspath(path)
+    sys.argv[:] = [path]
+    path = os.path.abspath(path)
     sys.path.insert(0, os.path.dirname(path))
     if notebook is None:
         module.__file__ = path
@@ -92,7 +93,9 @@ def run_as_main(path: str, notebook: str | None = None) -> Any:
 
 def run_hydra(app: Any, overrides: list[str]) -> Any:
     """Start a Hydra application as its command line does, and return what its function returns."""
-    hydra, function, returned = importlib.import_module("hydra"), app.__wrapped__, []
+    hydra = importlib.import_module("hydra")
+    function = app.__wrapped__
+    returned = []
     inspect.unwrap(function).__module__ = "__main__"  # its configuration is beside its file
     place = {
         k: v for k, v in inspect.getclosurevars(app).nonlocals.items() if k.startswith("config_")
