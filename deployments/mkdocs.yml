@@ -101,23 +101,22 @@ nav:
       - tutorial/your-project.md
       - tutorial/whole-study.md
       - glossary.md
-  - Experiments:
+  - Main guides:
       - guides/sweep.md
       - guides/answers.md
-      - guides/figures.md
-      - guides/edit.md
       - guides/compare.md
       - guides/metrics.md
-      - guides/tables.md
+      - guides/figures.md
+      - guides/python.md
+      - guides/edit.md
+      - guides/troubleshooting.md
+  - More guides:
       - guides/analyse.md
       - guides/uncertainty.md
       - guides/interventions.md
       - guides/calibrate.md
+      - guides/tables.md
       - guides/archive.md
-      - guides/python.md
-      - explanation/statistics.md
-  - Your model:
-      - reference/models.md
       - guides/reuse-and-checkpoints.md
       - guides/agents.md
       - guides/validation.md
@@ -127,23 +126,28 @@ nav:
       - guides/services.md
       - guides/mlflow.md
       - guides/monitoring.md
-      - guides/troubleshooting.md
       - guides/cluster.md
       - project/deployment.md
-      - explanation/reliability.md
   - Reference:
       - reference/commands.md
       - reference/configuration.md
       - reference/settings.md
       - reference/api.md
       - reference/input-tables.md
-      - reference/run-tables.md
+      - reference/models.md
+      - reference/model-parameters.md
+      - reference/model-seeds.md
+      - reference/model-metrics.md
+      - reference/model-files.md
+      - reference/python-models.md
+      - reference/timing.md
       - reference/results.md
+      - reference/run-tables.md
       - reference/recovery.md
       - reference/archives.md
-      - reference/timing.md
-      - reference/services.md
       - reference/ledger.md
+      - reference/services.md
+      - reference/clusters.md
       - reference/errors.md
       - reference/limits.md
   - The built-in model:
@@ -165,8 +169,10 @@ nav:
       - releases/0.4.0.md
       - releases/0.3.0.md
       - releases/0.2.0.md
-  - Appendix:
+  - Methods:
+      - explanation/statistics.md
       - appendix/accuracy.md
+      - explanation/reliability.md
       - appendix/performance.md
   - Project:
       - README: project/readme.md
