@@ -23,22 +23,31 @@ from quorumlab.sim_core.system.folders.host_lock import waiting_for_other_hosts
     },
 )
 def job(context: typer.Context, what: str) -> None:
-    """Run the job in a folder. `quorumlab.sbatch` gives a name and the arguments of `run` instead."""
+    """Run the SLURM job that is stored in a folder.
+
+    Instead of a folder, `quorumlab.sbatch` passes an experiment name and the arguments of `run`.
+    """
     from quorumlab.flows.cli.commands.job import run_job
     from quorumlab.flows.slurm.jobs import Job, jobs_of
     from quorumlab.flows.slurm.submit import FOR_THIS_JOB
 
-    if (number := os.environ.get("SLURM_JOB_ID")) is None:
-        raise UserError("only a SLURM job runs this. To submit one: quorumlab run executor=slurm")
-    found = [Job(Path(what))] if "/" in what else []
-    if not found and int(os.environ.get("SLURM_RESTART_COUNT", "0")):
-        found = [each for each in jobs_of(workspace_folder()) if each.submission.id == number]
-    if not found:
-        token = FOR_THIS_JOB.set(found)
-        words = ["run", "executor=slurm", f"experiment.name={what}", *context.args]
+    if (job_id := os.environ.get("SLURM_JOB_ID")) is None:
+        raise UserError(
+            "this command works only inside a SLURM job. To submit a job: quorumlab run executor=slurm"
+        )
+    jobs = [Job(Path(what))] if "/" in what else []
+    if not jobs and int(os.environ.get("SLURM_RESTART_COUNT", "0")):
+        jobs = [
+            candidate
+            for candidate in jobs_of(workspace_folder())
+            if candidate.submission.id == job_id
+        ]
+    if not jobs:
+        token = FOR_THIS_JOB.set(jobs)
+        arguments = ["run", "executor=slurm", f"experiment.name={what}", *context.args]
         with waiting_for_other_hosts(print):
-            exit_code = app(args=translate_arguments(words), standalone_mode=False)
+            exit_code = app(args=translate_arguments(arguments), standalone_mode=False)
         FOR_THIS_JOB.reset(token)
-        if not found:  # as after --dry-run
+        if not jobs:  # no job was created, for example because of --dry-run
             raise typer.Exit(exit_code or 0)
-    run_job(found[0])
+    run_job(jobs[0])

@@ -29,10 +29,10 @@ LIBRARIES = {
     "prefect": ("Prefect failed", "Set orchestrator=none to run without Prefect"),
     "mlflow": ("MLflow failed", "Set tracking=off to run without MLflow"),
 }
-"""Problem and advice, by the package that defines the exception."""
+"""The problem and the advice to print, keyed by the package that defines the exception."""
 SYSTEM = {
     errno.EMFILE: "Raise the limit with `ulimit -n`, or lower executor.num_cpus",
-    errno.EACCES: "Check its owner and permissions, or use a workspace of your own",
+    errno.EACCES: "Check the file's owner and permissions, or use a workspace that you own",
     errno.ENOSPC: "Free disk space in the workspace and in TMPDIR",
 }
 
@@ -43,13 +43,13 @@ def describe(error: BaseException) -> str:
     package = type(error).__module__.partition(".")[0]
     problem, advice = LIBRARIES.get(package, unknown)
     reason = str(error).strip().partition("\n")[0]
-    if reason.endswith(":"):  # the facts follow
+    if reason.endswith(":"):  # the details are on the following lines
         reason = " ".join(str(error).split())
     if reason.startswith("Version mismatch"):
         problem = "Ray refuses this node"
         advice = "Install the same Python and Ray on all nodes"
     if isinstance(error, OSError) and error.errno in SYSTEM:
-        problem = "the system refused"
+        problem = "the operating system reported an error"
         advice = SYSTEM[error.errno]
     elif isinstance(error, ValidationError):
         reason = f"{error.title}: {describe_validation(error)}"
@@ -57,7 +57,7 @@ def describe(error: BaseException) -> str:
         reason = f"{type(cause).__name__}: {cause}"
     elif package == "httpx":
         failed: Any = error
-        with suppress(AttributeError, RuntimeError):  # not all of them have a request
+        with suppress(AttributeError, RuntimeError):  # not every httpx error has a request
             reason = f"{failed.request.url}: {reason}"
     reason = shortened(without_logins(reason), 400).rstrip(".")
     return f"{problem}: {reason}. {advice}. {_save_traceback(error)}"

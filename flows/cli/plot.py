@@ -20,26 +20,32 @@ Repeated = list[str] | None
 def plot(
     sources: Annotated[
         Repeated,
-        Argument(help="An experiment (default: the latest), or a table as for compare."),
+        Argument(help="Experiment name (default: the latest), or any table that compare can read."),
     ] = None,
     x: Annotated[
-        str | None, Option("--x", metavar="NAME", help="A factor, step, or another outcome.")
+        str | None, Option("--x", metavar="NAME", help="The x axis: a factor, an outcome, or step.")
     ] = None,
     y: Annotated[
         Repeated,
         Option(
-            "--y", metavar="NAME", help="An outcome, expression, series or formula. Repeatable."
+            "--y",
+            metavar="NAME",
+            help="The y axis: an outcome, expression, series or formula. Repeatable.",
         ),
     ] = None,
     color: Annotated[
         Repeated,
         Option(
             metavar="FACTOR",
-            help="Gives each curve its colour, or a heat map its rows. Repeatable.",
+            help="Factor for the colours of curves, or for the rows of a heat map. Repeatable.",
         ),
     ] = None,
     facet: Annotated[
-        Repeated, Option(metavar="FACTOR", help="Makes panels. Pass it twice for columns and rows.")
+        Repeated,
+        Option(
+            metavar="FACTOR",
+            help="Draw a panel for each value. Pass two factors for columns and rows.",
+        ),
     ] = None,
     where: Annotated[
         Repeated,
@@ -50,7 +56,8 @@ def plot(
     relative_to: Annotated[
         Repeated,
         Option(
-            metavar="FACTOR=VALUE", help="Divide each run by this control's run with the same seed."
+            metavar="FACTOR=VALUE",
+            help="Divide each run's result by that of the control run with the same seed.",
         ),
     ] = None,
     kind: Annotated[
@@ -70,7 +77,11 @@ def plot(
         str | None, Option(metavar="COLUMN,...", help="Table columns that pair the runs.")
     ] = None,
     run: Annotated[
-        str | None, Option(metavar="COLUMN,...", help="Table columns that identify a run; or: row.")
+        str | None,
+        Option(
+            metavar="COLUMN,...",
+            help="Table columns that identify a run, or 'row' if each row is a run.",
+        ),
     ] = None,
     step: Annotated[
         str | None, Option(metavar="COLUMN", help="Table column that counts the steps of a run.")
@@ -80,7 +91,7 @@ def plot(
 ) -> None:
     """Draw one chart of an experiment, or of a table from any program.
 
-    quorumlab plot --x churn --y delivered --color rule -o delivery.pdf
+    quorumlab plot shop --x speed --y wait --color tills -o wait.pdf
     """
     from quorumlab.flows.cli.commands import plot as command
     from quorumlab.sim_core.config.experiment import validated
@@ -103,7 +114,9 @@ def plot(
         request = Request(points, seeds, step=step, runs=runs)
         chart, notes = command.chart_of_table(sources, workspace, request, sheet, figure)
     elif point or seed or run or step or sheet:
-        raise UserError("--point, --seed, --run, --step and --sheet are for tables. Name a file")
+        raise UserError(
+            "--point, --seed, --run, --step and --sheet are for tables. Name a table file, or leave these options out"
+        )
     elif len(sources) > 1:
         raise UserError(
             "plot draws one experiment. To draw several together, make them parts of one study"

@@ -21,7 +21,8 @@ def init(
     example: Annotated[
         str | None,
         Option(
-            metavar="NAME", help="fishery (the default), or network: agents that vote on threats."
+            metavar="NAME",
+            help="Example to write: fishery (default), or network (agents that vote on threats).",
         ),
     ] = None,
 ) -> None:
@@ -36,10 +37,12 @@ def init(
 
 @app.command(rich_help_panel=PANEL)
 def accept(
-    experiment: Annotated[str, Argument(help="Dated experiment of a scheduled study.")],
+    experiment: Annotated[
+        str, Argument(help="Name of a scheduled experiment, including its date.")
+    ],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Make a night the reference of its scheduled study."""
+    """Accept a scheduled experiment as the new reference for its study."""
     from quorumlab.flows.environment import prepare_environment
     from quorumlab.sim_core.ledger.access import opened
     from quorumlab.tasks.history.nights import accept_night, publish_night
@@ -47,7 +50,7 @@ def accept(
     prepare_environment(workspace)
     with opened(workspace) as (place, ledger):
         night = accept_night(place, ledger, experiment)
-        print(f"The next night of {night.study} will be compared with {night.name}")
+        print(f"The next scheduled experiment of {night.study} will be compared with {night.name}")
         try:
             publish_night(ledger, night)
         except ServiceUnavailable as error:

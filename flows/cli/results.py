@@ -48,7 +48,7 @@ def compare(
         str | None,
         Option(
             metavar="COLUMN,...",
-            help="Table columns that identify a run, whose rows are then averaged; or: row.",
+            help="Table columns that identify a run (its rows are averaged), or 'row' if each row is a run.",
         ),
     ] = None,
     step: Annotated[
@@ -74,7 +74,10 @@ def compare(
         ),
     ] = None,
     deterministic: Annotated[
-        bool, Option("--deterministic", help="The model uses no randomness: differences are facts.")
+        bool,
+        Option(
+            "--deterministic", help="The model uses no randomness, so treat differences as exact."
+        ),
     ] = False,
     percentile: Annotated[
         list[float] | None,
@@ -82,15 +85,18 @@ def compare(
             min=0.001,
             max=99.999,
             metavar="P",
-            help="Also give this percentile across runs. Repeatable.",
+            help="Also report this percentile across runs. Repeatable.",
         ),
     ] = None,
     tradeoff: Annotated[
-        str | None, Option(metavar="COST,EFFECT", help="Give the cost of each unit of an effect.")
+        str | None, Option(metavar="COST,EFFECT", help="Report the cost per unit of an effect.")
     ] = None,
     bands: Annotated[
         bool | None,
-        Option("--bands/--no-bands", help="Show the spread of curves, and when they differ."),
+        Option(
+            "--bands/--no-bands",
+            help="Show the spread of curves, and the steps at which they differ.",
+        ),
     ] = None,
     across_versions: Annotated[
         bool, Option("--across-versions", help="Allow different model versions.")
@@ -105,7 +111,7 @@ def compare(
         str | None,
         Option(
             metavar="COLUMN",
-            help="Compare within each group of agents, or of another table's rows.",
+            help="Group the agents (or another table's rows) by this column, and compare within each group.",
         ),
     ] = None,
     against: Annotated[
@@ -131,7 +137,7 @@ def compare(
     from quorumlab.sim_core.text.escaping import csv_text, for_json
     from quorumlab.tasks.read_table import MLFLOW, is_table
 
-    asked: dict[str, Any] = {
+    options: dict[str, Any] = {
         "baseline": baseline,
         "metrics": metric or (),
         "alpha": alpha,
@@ -139,7 +145,7 @@ def compare(
         "html_file": html_file,
         "deterministic": deterministic,
         "percentiles": percentile or (),
-        "tradeoff": _tradeoff(tradeoff) if tradeoff else None,
+        "tradeoff": _parse_tradeoff(tradeoff) if tradeoff else None,
         "where": parse_where(where or ()),
     }
     experiments = experiments or []
@@ -163,8 +169,8 @@ def compare(
             tuple(text.split(",")) if text else () for text in (point, seed, columns, run)
         )
         request = Request(points, seeds, step=step, columns=methods, runs=runs)
-        report, about = compare_table(
-            experiments, workspace, Console(highlight=False), request, sheet=sheet, **asked
+        report, metadata = compare_table(
+            experiments, workspace, Console(highlight=False), request, sheet=sheet, **options
         )
     elif point or seed or run or step or columns or sheet:
         raise UserError(
@@ -175,16 +181,18 @@ def compare(
         from quorumlab.flows.cli.commands.compare_stored import compare_stored
         from quorumlab.sim_core.ledger.access import opened
 
-        asked |= {"across_versions": across_versions, "bands": bands, "group": group}
-        asked |= {"against": against, "needs_rows": bool(json_file or csv_file)}
+        options |= {"across_versions": across_versions, "bands": bands, "group": group}
+        options |= {"against": against, "needs_rows": bool(json_file or csv_file)}
         with opened(workspace) as (_, ledger):
-            report, about = compare_stored(ledger, experiments, Console(highlight=False), **asked)
+            report, metadata = compare_stored(
+                ledger, experiments, Console(highlight=False), **options
+            )
     from quorumlab.sim_core.system.folders.workspace import (
-        write_whole,  # not for --help: it is slow
+        write_whole,  # imported late to keep --help fast
     )
 
     if json_file is not None:
-        document = json.dumps(for_json({**about, **report.to_json()}), indent=2, allow_nan=False)
+        document = json.dumps(for_json({**metadata, **report.to_json()}), indent=2, allow_nan=False)
         write_whole(json_file, document)
     if csv_file is not None:
         write_whole(csv_file, csv_text(report.rows()))
@@ -195,7 +203,7 @@ def compare(
         note_own_files(workspace, filter(None, (json_file, csv_file)))
 
 
-def _tradeoff(text: str) -> Any:
+def _parse_tradeoff(text: str) -> Any:
     from quorumlab.sim_core.config.design import TradeOffConfig
     from quorumlab.sim_core.config.experiment import validated
 
@@ -280,12 +288,15 @@ def reproduce(
     ] = False,
     no_run: Annotated[bool, Option("--no-run", help="Only unpack and verify.")] = False,
     max_size: Annotated[
-        int, Option(min=1, metavar="MB", help="Refuse an archive that unpacks to more.")
+        int,
+        Option(
+            min=1, metavar="MB", help="Refuse an archive whose unpacked size exceeds this limit."
+        ),
     ] = 2_000,
 ) -> None:
     """Unpack an archive as a project, and check that its runs give the same numbers.
 
-    The exit code is 1 if they are different.
+    Exits with code 1 if the numbers differ.
     """
     from quorumlab.flows.cli.commands.reproduce import reproduce_archive
 
@@ -338,12 +349,13 @@ def replay(
     run: Annotated[str, Argument(help="Run ID, as shown by quorumlab status.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
     script: Annotated[
-        bool, Option("--script", help="Only print a script that repeats it without quorumlab.")
+        bool, Option("--script", help="Only print a script that repeats the run without quorumlab.")
     ] = False,
     pdb: Annotated[
         bool,
         Option(
-            "--pdb", help="Run today's code with its settings and seed, and debug where it fails."
+            "--pdb",
+            help="Run your current code with the run's settings and seed, and open pdb if it fails.",
         ),
     ] = False,
 ) -> None:

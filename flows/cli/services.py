@@ -39,7 +39,7 @@ def up(
 
 @app.command(rich_help_panel=PANEL)
 def down(workspace: WorkspaceOption = DEFAULT_WORKSPACE) -> None:
-    """Stop the services. You can resume interrupted experiments."""
+    """Stop the services. Interrupted experiments can be resumed later."""
     from quorumlab.flows.services.start_stop import stop_services
 
     stop_services(workspace, Console())
@@ -70,7 +70,9 @@ def ray(context: typer.Context) -> None:
     from quorumlab.tasks.execution.quiet_ray import quiet_ray, require_token
 
     if file := require_token(is_head="--head" in context.args):
-        print(f"The cluster's token is now in {file}. Copy it to nodes that have another home.")
+        print(
+            f"The cluster's token is now in {file}. Copy it to nodes that have another home folder."
+        )
     from ray.scripts.scripts import cli
 
     with quiet_ray():
@@ -136,7 +138,7 @@ def doctor(
         raise typer.Exit(1)
 
 
-if not TYPE_CHECKING:  # today's code must not rely on this
+if not TYPE_CHECKING:  # hidden from type checkers, so that new code cannot rely on it
 
     def __getattr__(name: str) -> object:
         return moved_member(__name__, name)

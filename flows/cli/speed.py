@@ -19,44 +19,42 @@ if TYPE_CHECKING:
 
 MEASURING = "Performance"
 NOT_FOR_MODELS = {
-    "--baseline": "Use --against REVISION or --against EXPERIMENT, which times both versions in turns",
+    "--baseline": "Use --against REVISION or --against EXPERIMENT, which times the two versions alternately",
     "--scale": "Set the size with parameters.NAME=VALUE",
     "--agents": "Set the size with parameters.NAME=VALUE",
     "--steps": "Set simulation.steps=N",
 }
 
 
-def _share(text: str) -> float:
+def _parse_share(text: str) -> float:
     share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
     if not 0 <= share <= 5:
         raise typer.BadParameter("expected a share such as 20% or 0.2")
     return share
 
 
-def _sizes(text: str) -> list[int]:
+def _parse_sizes(text: str) -> list[int]:
     if not all(part.strip().isdecimal() and int(part) >= 2 for part in text.split(",")):
-        raise UserError(
-            f"--agents {text}: expected numbers of nodes from 2 on, such as 50 or 10,20"
-        )
+        raise UserError(f"--agents {text}: expected node counts of at least 2, such as 50 or 10,20")
     return [int(part) for part in text.split(",")]
 
 
-def _expect_none_for_quorumlab(words: Sequence[str]) -> None:
-    """Refuse the cases and options that measure quorumlab itself."""
+def _refuse_built_in_options(words: Sequence[str]) -> None:
+    """Raise for any case or option that applies only to benchmarks of quorumlab itself."""
     for word in words:
         advice = NOT_FOR_MODELS.get(word, "Leave it out, or write a setting as KEY=VALUE")
         raise UserError(f"{word} does not apply to a benchmark of your model", advice=advice)
 
 
-def _composer(
+def _make_composer(
     model: str | None, python: Path | None, overrides: Sequence[str], config_name: str
 ) -> Compose:
     from quorumlab.flows.config.compose import compose_experiment
     from quorumlab.flows.config.overrides import choose_model
 
-    def compose(more: Sequence[str]) -> Composed:
-        every = [*choose_model(model, python), *overrides, *more]
-        return compose_experiment(every, config_name=config_name, multirun=True)
+    def compose(extra_overrides: Sequence[str]) -> Composed:
+        all_overrides = [*choose_model(model, python), *overrides, *extra_overrides]
+        return compose_experiment(all_overrides, config_name=config_name, multirun=True)
 
     return compose
 
@@ -68,7 +66,7 @@ def benchmark(
         list[str] | None,
         Argument(
             metavar="CASE|KEY=VALUE",
-            help="Settings of your model, or quorumlab's own cases (default: the standard set).",
+            help="Settings of your model, or names of built-in cases (default: the standard set).",
         ),
     ] = None,
     model: ModelOption = None,
@@ -83,19 +81,34 @@ def benchmark(
     baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
     repeat: Annotated[
         int | None,
-        Option(min=1, help="Samples of each case. Default: 5, or until an answer is clear."),
+        Option(
+            min=1,
+            help="Number of samples per case. Default: 5, or as many as a clear result needs.",
+        ),
     ] = None,
     scale: Annotated[
         float,
-        Option(min=0.001, max=1000, metavar="FACTOR", help="Multiply the runs, points or steps."),
+        Option(
+            min=0.001,
+            max=1000,
+            metavar="FACTOR",
+            help="Scale the runs, points or steps of the built-in cases.",
+        ),
     ] = 1,
     agents: Annotated[
-        str | None, Option(metavar="N,...", help="Measure runs of N nodes instead.")
+        str | None,
+        Option(metavar="N,...", help="Measure the built-in network with N nodes instead."),
     ] = None,
-    steps: Annotated[int | None, Option(min=1, help="Number of steps in those runs.")] = None,
+    steps: Annotated[
+        int | None, Option(min=1, help="Number of steps in the runs of --agents.")
+    ] = None,
     threshold: Annotated[
         float | None,
-        Option(parser=_share, metavar="SHARE", help="Smallest slowdown that counts. Default: 20%."),
+        Option(
+            parser=_parse_share,
+            metavar="SHARE",
+            help="Smallest slowdown to report as a regression. Default: 20%.",
+        ),
     ] = None,
     compare: Annotated[
         tuple[Path, Path] | None, Option(metavar="OLD NEW", help="Only compare two .json files.")
@@ -111,10 +124,10 @@ def benchmark(
 ) -> None:
     """Measure the speed of your model, or of quorumlab.
 
-    quorumlab benchmark --model model.py:simulate parameters.n=100,200,400
-    quorumlab benchmark --model model.py:simulate --against HEAD
+    quorumlab benchmark --model shop.py:simulate parameters.customers=100,200,400
+    quorumlab benchmark --model shop.py:simulate --against HEAD
 
-    Exits with code 1 if it is slower than --against or --baseline.
+    Exits with code 1 if the current code is slower than --against or --baseline.
     """
     from quorumlab.flows.cli.commands import benchmark as benchmarks
 
@@ -123,39 +136,45 @@ def benchmark(
         return
     threshold = benchmarks.REGRESSION if threshold is None else threshold
     overrides = [word for word in names or [] if "=" in word]
-    chosen = [word for word in names or [] if "=" not in word]
-    is_of_a_model = model or python or against is not None or (overrides and not chosen)
+    case_names = [word for word in names or [] if "=" not in word]
+    is_user_model = model or python or against is not None or (overrides and not case_names)
     if compare:
         report = benchmarks.read_report(compare[1])
-        before = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
-        regressed = benchmarks.show_report(report, Console(), before=before, threshold=threshold)
-    elif is_of_a_model:
+        baseline_report = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
+        regressed = benchmarks.show_report(
+            report, Console(), before=baseline_report, threshold=threshold
+        )
+    elif is_user_model:
         from quorumlab.flows.cli.commands.benchmark_model import benchmark_model
         from quorumlab.flows.speed.versions import Rule
 
-        given = {
+        built_in_options = {
             "--baseline": baseline,
             "--scale": scale != 1,
             "--agents": agents,
             "--steps": steps,
         }
-        _expect_none_for_quorumlab([*chosen, *(name for name in given if given[name])])
+        _refuse_built_in_options(
+            [*case_names, *(name for name in built_in_options if built_in_options[name])]
+        )
         overrides += [f"tracking={tracking}"] if tracking else []
         source = context.get_parameter_source("workspace")
         overrides += [f"workspace={workspace}"] if source and source.name == "COMMANDLINE" else []
         regressed = benchmark_model(
-            _composer(model, python, overrides, config_name),
+            _make_composer(model, python, overrides, config_name),
             Console(highlight=False),
             against=against,
             rule=Rule(threshold=threshold, repeat=repeat),
             output=output,
         )
     else:
-        sizes = _sizes(agents) if agents else [None]
+        sizes = _parse_sizes(agents) if agents else [None]
         cases = [
             case
             for n in sizes
-            for case in benchmarks.choose_cases(chosen, n, steps, scale=scale, overrides=overrides)
+            for case in benchmarks.choose_cases(
+                case_names, n, steps, scale=scale, overrides=overrides
+            )
         ]
         regressed = benchmarks.benchmark(
             cases,
@@ -189,10 +208,10 @@ def profile(
         Option("--time", metavar="NAME", help="Time each call of a function, such as Wolf.step."),
     ] = None,
 ) -> None:
-    """Find where the time and the memory of one run go.
+    """Show where one run spends its time and memory.
 
-    Takes [bold]KEY=VALUE[/] like run, and runs the first replicate of the first point.
-    Nothing is written to the ledger.
+    Takes the same [bold]KEY=VALUE[/] settings as run.
+    Profiles the first replicate of the first point, and writes nothing to the ledger.
     """
     from quorumlab.flows.cli.commands.profile import profile_run
     from quorumlab.flows.config.compose import compose_experiment

@@ -1,4 +1,4 @@
-"""Say what a command is doing, where the number of its steps is not known in advance."""
+"""Show what a command is doing when the amount of work is not known in advance."""
 
 from __future__ import annotations
 
@@ -16,15 +16,19 @@ LINE_SECONDS = 15.0
 
 @contextmanager
 def showing_activity(console: Console) -> Iterator[Callable[[str], None]]:
-    """Yield a function that shows a text: beside a spinner, or in a log as a line now and then."""
-    last = -math.inf
+    """Yield a function that shows a status message.
+
+    In a terminal, the message appears beside a spinner. Otherwise it is printed as a line, at most
+    once every `LINE_SECONDS`.
+    """
+    last_printed_at = -math.inf
 
     def show(text: str) -> None:
-        nonlocal last
+        nonlocal last_printed_at
         if console.is_terminal:
             status.update(for_terminal(text))
-        elif time.monotonic() > last + LINE_SECONDS:
-            last = time.monotonic()
+        elif time.monotonic() > last_printed_at + LINE_SECONDS:
+            last_printed_at = time.monotonic()
             console.print(for_terminal(text), soft_wrap=True)
 
     with console.status("") as status:

@@ -1,4 +1,4 @@
-"""The lines below the answer: how the runs have ended, and where the results are."""
+"""The lines below the answer: how the runs ended, and where the results are."""
 
 from __future__ import annotations
 
@@ -62,7 +62,9 @@ def closing_lines(outcome: Outcome) -> list[str]:
     if not outcome.conclusion.is_sample:
         return lines
     n_more = len(outcome.results.meanings.beyond_limit(metric_names(records)))
-    if n_more and not (outcome.comparison and outcome.comparison.is_sweep):  # that covers all
+    if n_more and not (
+        outcome.comparison and outcome.comparison.is_sweep
+    ):  # the answer for a sweep covers all metrics
         more = counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
     if shared := sum(record.steps_shared for record in records):
@@ -76,7 +78,9 @@ def closing_lines(outcome: Outcome) -> list[str]:
         reasons = ", ".join(
             dict.fromkeys(filter(None, (a["shortage"] for a in outcome.effort.adjustments)))
         )
-        lines.append(f"ran fewer runs at once to spare the machine ({reasons}); see summary.json")
+        lines.append(
+            f"ran fewer runs at once to avoid overloading the machine ({reasons}); see summary.json"
+        )
     return lines
 
 
@@ -87,13 +91,13 @@ def places_of_results(outcome: Outcome, session: Session) -> str:
     files = {"report": PAGE} if session.config.output.tables else {"results": ""}
     for title, name in {**files, **outcome.conclusion.main_files}.items():
         if (session.folder / name).exists():
-            lines.append(f"{title:<12} {_short(session.folder / name)}")
+            lines.append(f"{title:<12} {_relative_path(session.folder / name)}")
     pages: dict[str, str | None] = {}
     if session.config.tracking.kind != "off":
         is_local = session.config.tracking.kind == "mlflow_local"
         server = address_of(workspace, MLFLOW)
-        named = session.config.tracking.uri or os.environ.get("MLFLOW_TRACKING_URI", "")
-        pages["MLflow"] = server if is_local else without_logins(named)
+        tracking_uri = session.config.tracking.uri or os.environ.get("MLFLOW_TRACKING_URI", "")
+        pages["MLflow"] = server if is_local else without_logins(tracking_uri)
         if pages["MLflow"]:
             with suppress(ServiceUnavailable):
                 links = mlflow_links(session.folder.name, workspace)
@@ -115,11 +119,11 @@ def command_in_shell(session: Session, *arguments: str) -> str:
     on_path = shutil.which("quorumlab")
     is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
     if session.workspace.folder != workspace_folder():
-        arguments += ("--workspace", _short(session.workspace.folder))
-    return shlex.join(["quorumlab" if is_on_path else _short(program), *arguments])
+        arguments += ("--workspace", _relative_path(session.workspace.folder))
+    return shlex.join(["quorumlab" if is_on_path else _relative_path(program), *arguments])
 
 
-def _short(path: Path) -> str:
+def _relative_path(path: Path) -> str:
     """Return a path relative to the current folder, if it is inside it."""
     here = Path.cwd()
     return str(path.relative_to(here) if path.is_relative_to(here) else path)

@@ -22,7 +22,7 @@ def show_error(text: str) -> None:
 
 
 def wrapped(line: str, width: int) -> Iterator[str]:
-    """Yield the parts of a long line. An indented line is source code, and stays whole."""
+    """Yield the wrapped parts of a line. An indented line is source code, and is not wrapped."""
     start = 0
     words = [] if line.startswith(" ") else WORD.finditer(line)
     for word in words:

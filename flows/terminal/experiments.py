@@ -33,23 +33,26 @@ HEADINGS = (
     "edit",
 )
 OPTIONAL = ("steps done", "date", "commit", "points", "model", "runs")
-"""What a narrow terminal leaves out, in this order."""
+"""The columns that are dropped if the terminal is too narrow, in this order."""
 UNLIMITED = 1_000
 MAX_SWEPT = 80
 MAX_VALUES = 3
 
 
 def show_list(ledger: Ledger, console: Console) -> None:
-    """Print all experiments, the latest first. In a pipe, each has one line with all columns."""
+    """Print all experiments, the latest first.
+
+    If the output is not a terminal, each experiment takes one line, with all columns.
+    """
     table = Table(box=SIMPLE_HEAD, pad_edge=False, collapse_padding=True)
     for heading in HEADINGS:
         table.add_column(
             heading, no_wrap=heading not in ("experiment", "swept", "edit"), overflow="fold"
         )
     experiments = ledger.experiments()
-    edits = _edits(ledger, experiments)
+    edits = _edited_files(ledger, experiments)
     for experiment in experiments:
-        cells = *_cells(ledger, experiment), edits.get(experiment.name) or "-"
+        cells = *_row_cells(ledger, experiment), edits.get(experiment.name) or "-"
         table.add_row(*(for_terminal(str(cell)) for cell in cells))
     console.width = max(console.width, 80 if console.is_terminal else UNLIMITED)
     for heading in OPTIONAL:
@@ -61,7 +64,7 @@ def show_list(ledger: Ledger, console: Console) -> None:
     console.print(table)
 
 
-def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
+def _row_cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
     counts = run_counts(ledger, experiment.name)
     source = source_of(experiment, ledger.workspace)
     return (
@@ -79,17 +82,17 @@ def _cells(ledger: Ledger, experiment: Experiment) -> tuple[object, ...]:
     )
 
 
-def _edits(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
-    """Return the files in which each experiment differs from the one before it of the same model."""
-    last: dict[object, Experiment] = {}
+def _edited_files(ledger: Ledger, experiments: list[Experiment]) -> dict[str, str]:
+    """Return, by experiment, the files changed since the previous experiment of the same model."""
+    latest_by_program: dict[object, Experiment] = {}
     edits = {}
-    for each in sorted(experiments, key=lambda each: each.created_at):
-        program = str(each.config.get("program"))
-        before = last.get(program, each)
-        if before.config.get("code") != each.config.get("code"):
-            files = changed_files(ledger.workspace, before.config, each.config)
-            edits[each.name] = shortened(", ".join(files), MAX_SWEPT)
-        last[program] = each
+    for experiment in sorted(experiments, key=lambda experiment: experiment.created_at):
+        program = str(experiment.config.get("program"))
+        previous = latest_by_program.get(program, experiment)
+        if previous.config.get("code") != experiment.config.get("code"):
+            files = changed_files(ledger.workspace, previous.config, experiment.config)
+            edits[experiment.name] = shortened(", ".join(files), MAX_SWEPT)
+        latest_by_program[program] = experiment
     return edits
 
 
@@ -100,12 +103,14 @@ def swept_in(experiment: Experiment) -> str:
         for key, value in point["values"].items():
             values.setdefault(key.removeprefix("parameters."), {})[str(value)] = value
     return (
-        shortened(" ".join(f"{key}={_levels(own)}" for key, own in values.items()), MAX_SWEPT)
+        shortened(
+            " ".join(f"{key}={_format_levels(levels)}" for key, levels in values.items()), MAX_SWEPT
+        )
         or "-"
     )
 
 
-def _levels(values: dict[str, Any]) -> str:
+def _format_levels(values: dict[str, Any]) -> str:
     if len(values) <= MAX_VALUES:
         return ",".join(values)
     if all(type(value) in (int, float) for value in values.values()):

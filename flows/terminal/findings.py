@@ -1,4 +1,4 @@
-"""Print findings: those of any study, and of any question about it."""
+"""Print the findings of a study, or of a later analysis such as `compare`."""
 
 from __future__ import annotations
 
@@ -21,26 +21,30 @@ from quorumlab.sim_core.text.escaping import for_terminal
 SCREEN_LINES = 40
 SCREEN_WIDTH = 100
 TEXT_LINES = 30
+"""The number of lines on a screen that are available for everything except tables."""
 BLANK_LINES = 2
+"""The number of `TEXT_LINES` that are left blank around a table."""
 FEWEST_STATEMENTS = 3
-"""The lines of a screen besides its tables, and those of them that are around a table."""
+"""The minimum number of statements that remain when an answer is shortened."""
 FEWEST_LINES = 8
+"""The minimum number of lines allowed for the table that illustrates an answer."""
 MOST_LINES = 22
-"""Of the table that shows an answer."""
+"""The maximum number of lines allowed for the table that illustrates an answer."""
 MAX_SENTENCES = 3
+"""An answer with more sentences than this is summarised in a table."""
 MAX_CLAIMS = 5
-"""Up to so many lines of claims are read faster than a table."""
+"""An answer with more claims than this is summarised in a table, which is then faster to read."""
 NEXT_CLAIM = re.compile(r"(?<=;) |(?<=,) (?=but |and (?:most|sooner|rises|falls|peaks|dips) )")
-"""The spaces in a sentence on a sweep after which another claim begins."""
+"""Matches the space between two claims in a sentence about a sweep."""
 
 
 def in_short(found: Findings) -> Findings:
-    """Return findings for a command's last screen, where a table replaces most sentences on outcomes.
+    """Shorten findings for a command's last screen: a table replaces most sentences on outcomes.
 
-    The first sentence stays, and so does each one that has a caution or names a best point.
+    The first sentence is kept, and so is every sentence that has a caution or names a best point.
     """
     statements = found.answer.statements
-    n_claims = sum(len(NEXT_CLAIM.split(each.claim)) for each in statements)
+    n_claims = sum(len(NEXT_CLAIM.split(statement.claim)) for statement in statements)
     is_short = len(statements) <= MAX_SENTENCES and n_claims <= MAX_CLAIMS
     table = None if is_short or found.shapes is None else found.shapes()
     if table is None:
@@ -59,34 +63,45 @@ def show_findings(
     has_heading: bool = False,
     most_text: int | None = None,
 ) -> int:
-    """Print the answer, its tables, the warnings and the notes. Return the number of lines.
+    """Print the answer, its tables, the warnings and the notes.
 
-    With `room`, tables shrink so that all fits into so many lines. Warnings are never cut.
-    With `most_text`, the last statements are left to the report, so that all but the tables has so many lines.
-    With `has_heading`, the heading is printed even without statements.
+    Args:
+        found: The findings to print.
+        console: Where to print.
+        title: A prefix for the heading, such as the name of the experiment.
+        room: The number of lines available. Tables shrink to fit, but warnings are never cut.
+        has_heading: Print the heading even if the answer has no statements.
+        most_text: The number of lines available for everything except tables. The last statements
+            are omitted if they do not fit, and remain in the report.
+
+    Returns:
+        The number of lines printed.
     """
     answer = found.answer
     glance = found.glance
-    with _narrowed(console, SCREEN_WIDTH if glance else console.width):
+    with _limited_width(console, SCREEN_WIDTH if glance else console.width):
         heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
-        below = [_warning(str(each), is_note=each.is_about_speed) for each in found.warnings]
+        below = [
+            _format_warning(str(warning), is_note=warning.is_about_speed)
+            for warning in found.warnings
+        ]
         below += [for_terminal(note, "dim") for note in answer.notes]
         statements: Sequence[Statement] = answer.statements
         if most_text is not None:
-            free = most_text - BLANK_LINES - _height([heading, *below], console)
-            statements = _first_of(statements, free, console)
+            statement_lines = most_text - BLANK_LINES - _height([heading, *below], console)
+            statements = _truncate_statements(statements, statement_lines, console)
         above: list[RenderableType] = [heading] if statements or has_heading else []
         if statements:
-            above.append(_bullets(statements, console))
-        left = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
+            above.append(_render_bullets(statements, console))
+        table_lines = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
         tables: list[RenderableType] = []
         if glance and glance.rows:
             tables = [
                 "",
-                at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, left - 2))),
+                at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, table_lines - 2))),
             ]
         for table in found.overview[1:] if glance else found.overview:
-            tables += _within(table, console, room and left - _height(tables, console))
+            tables += _render_table(table, console, room and table_lines - _height(tables, console))
         if tables and below:
             tables.append("")
         parts = *above, *tables, *below
@@ -95,13 +110,13 @@ def show_findings(
         return _height(parts, console)
 
 
-def _first_of(
+def _truncate_statements(
     statements: Sequence[Statement], n_lines: int, console: Console
 ) -> Sequence[Statement]:
-    """Return as many statements as fit, and one that counts the others."""
+    """Return the statements that fit in `n_lines`, followed by a count of the omitted ones."""
     shown = statements
     for n in range(len(statements) - 2, FEWEST_STATEMENTS - 1, -1):
-        if _height([_bullets(shown, console)], console) <= n_lines:
+        if _height([_render_bullets(shown, console)], console) <= n_lines:
             break
         shown = [*statements[:n], Statement(f"and {len(statements) - n} more, in the report")]
     return shown
@@ -109,59 +124,61 @@ def _first_of(
 
 def show_warning(text: str, console: Console) -> None:
     """Print a warning."""
-    console.print(_warning(text))
+    console.print(_format_warning(text))
 
 
-def _warning(text: str, *, is_note: bool = False) -> Text:
+def _format_warning(text: str, *, is_note: bool = False) -> Text:
     label = ("note: ", "dim") if is_note else ("warning: ", "yellow")
     return Text.assemble(label, Text("\n").join(map(for_terminal, text.split("\n"))))
 
 
 @contextmanager
-def _narrowed(console: Console, width: int) -> Iterator[None]:
-    """Keep lines short enough to read, however wide the terminal is."""
-    before = console.width
-    console.width = min(before, width) if console.is_terminal else before
+def _limited_width(console: Console, width: int) -> Iterator[None]:
+    """Temporarily limit the width of a terminal, so that lines stay short enough to read."""
+    original_width = console.width
+    console.width = min(original_width, width) if console.is_terminal else original_width
     try:
         yield
     finally:
-        console.width = before
+        console.width = original_width
 
 
 def _height(parts: Sequence[RenderableType], console: Console) -> int:
     return len(console.render_lines(Group(*parts), pad=False))
 
 
-def _within(table: ReportTable, console: Console, n_lines: int | None) -> list[RenderableType]:
-    """Return a table with its title. What would push the answer off the screen is left out."""
+def _render_table(
+    table: ReportTable, console: Console, n_lines: int | None
+) -> list[RenderableType]:
+    """Render a table with its title, omitting the parts that would push the answer off screen."""
     shown: list[RenderableType] = ["", for_terminal(table.title, "italic")]
     for number, part in enumerate(fitting_parts(table, console)):
         if n_lines is not None and _height([*shown, part], console) > max(
             n_lines, 2 * FEWEST_LINES
         ):
             rest = "Its other columns are" if number else f"Its {len(table.rows):,} rows are"
-            return [*shown, Text(f"{rest} in the files of the results.", "dim")]
+            return [*shown, Text(f"{rest} in the result files.", "dim")]
         shown += ["", part] if number else [part]
     return [*shown, for_terminal(table.note, "dim")] if table.note else shown
 
 
-def _bullets(statements: Sequence[Statement], console: Console) -> RenderableType:
+def _render_bullets(statements: Sequence[Statement], console: Console) -> RenderableType:
     grid = Table.grid(padding=(0, 1, 0, 0))
     grid.add_column()
     grid.add_column(overflow="fold")
     for statement in statements:
-        grid.add_row("•", _styled(statement, console.width - 2))
+        grid.add_row("•", _style_statement(statement, console.width - 2))
     return grid
 
 
-def _claims(sentence: str, width: int) -> Iterator[str]:
-    """Yield a line for each claim. The details of a claim that is too wide get their own line."""
+def _split_claims(sentence: str, width: int) -> Iterator[str]:
+    """Yield a line for each claim. If a claim is too wide, its details go on a second line."""
     for claim in NEXT_CLAIM.split(sentence):
         yield from re.split(r"(?<=\),) ", claim, maxsplit=1) if len(claim) > width else [claim]
 
 
-def _styled(statement: Statement, width: int) -> Text:
-    lines = _claims(statement.claim, width) if statement.metric else [statement.claim]
+def _style_statement(statement: Statement, width: int) -> Text:
+    lines = _split_claims(statement.claim, width) if statement.metric else [statement.claim]
     text = Text("\n").join(map(for_terminal, lines))
     colour = STYLES[MARKS[statement.verdict][1]] if statement.verdict else ""
     text.stylize(f"bold {colour}", 0, len(statement.lead))

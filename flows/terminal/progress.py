@@ -55,19 +55,29 @@ from quorumlab.tasks.session import ProgressListener, Session
 MAX_BARS = 8
 MAX_CHANGES = 6
 LINES_BELOW = 8
+"""Lines reserved below the answer for the summary, the paths of the results and the next steps."""
 LINES_OF_ERROR = 3
-"""What follows the findings on the screen: the state, places and next steps; and why runs failed."""
+"""Further lines reserved for the error message if the experiment did not finish."""
 OF_TABLES = ("kept-as-text",)
-"""Warnings that concern only those who read the runs' own tables. The report and `results.warnings` have them."""
+"""Codes of warnings that are not printed, because they concern only the tables that runs record.
+
+The report and `results.warnings` still include these warnings.
+"""
 PROVISIONAL_COST = 0.02
-"""The share of the time that may go to tables of provisional means."""
+"""The fraction of the elapsed time that may be spent on tables of provisional means."""
 MOST_PROVISIONAL_RUNS = 100_000
-"""Larger experiments get no such table, because it reads every run, and no worker gets a batch meanwhile."""
+"""Experiments with more runs show no table of provisional means.
+
+Building the table reads every run, and no worker receives a batch in the meantime.
+"""
 
 
 @dataclass(slots=True)
 class _OpenRun:
-    """A run that is in a batch. Nothing is kept for the others, which may be a million."""
+    """The progress of a run that is in a batch.
+
+    Other runs are not tracked individually, because there may be a million of them.
+    """
 
     horizon: int
     steps: int
@@ -80,7 +90,10 @@ class _Display(Progress):
     table: RenderableType | None = None
 
     def show(self, table: RenderableType | None) -> None:
-        """Replace the table now. If the height changed during a print, Rich would erase other lines."""
+        """Replace the table and redraw immediately.
+
+        If the height of the display changed during a later print, Rich would erase other lines.
+        """
         self.table = table
         if self.live.is_started:
             self.refresh()
@@ -95,15 +108,18 @@ class Terminal(ProgressListener):
     """Shows a bar per point while runs are executed, then the results."""
 
     def __init__(self, console: Console, *, explains: bool = False) -> None:
-        """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps.
+        """Create the progress display.
 
-        With `explains`, the answer says what ± and p mean.
+        Args:
+            console: Where to print. If it is not a terminal, a line is printed for every 10 % of
+                the steps.
+            explains: Whether the answer includes the legend that explains ± and p.
         """
         self.console = console
         self._lock = threading.Lock()
         self._open: dict[str, _OpenRun] = {}
         self._bar_of: dict[str, TaskID] = {}
-        """By the label of the point."""
+        """The progress bar of each point, keyed by the point's label."""
         self._stage: TaskID | None = None
         self._n_runs = 0
         self._n_ended = 0
@@ -131,11 +147,11 @@ class Terminal(ProgressListener):
 
     @property
     def is_live(self) -> bool:
-        """Whether what is shown can be replaced."""
+        """Whether the output is a terminal, in which printed lines can be redrawn."""
         return self.console.is_terminal
 
     def stage(self, text: str) -> None:
-        """Show the stage."""
+        """Show the name of the current stage."""
         with self._lock:
             if not self.console.is_terminal:
                 self.console.print(f"[dim]{escape(text)}[/]")
@@ -145,24 +161,33 @@ class Terminal(ProgressListener):
             self.display.update(self._stage, description=f"[bold]{escape(text)}[/]")
 
     def registered(self, session: Session) -> None:
-        """Show where MLflow will have the points."""
+        """Print the link to the MLflow page on which the points will appear."""
         if not self.console.quiet and (link := live_link(session)):
             self.console.print(f"MLflow   {link}", markup=False, soft_wrap=True)
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """Show a bar per point, or one for many points, with the steps that are done."""
+        """Create a progress bar per point, or a single bar if there are many points.
+
+        Args:
+            plan: The runs to execute.
+            committed: The number of steps that are already stored, by run key.
+        """
         with self._lock:
             for bar in set(self._bar_of.values()):
                 self.display.remove_task(bar)
             self._bar_of = {}
             self._n_points = len(plan.labels)
-            counts = {runs.pattern.point: _counts(runs, committed) for runs in plan.runs.by_point}
+            counts = {
+                runs.pattern.point: _count_progress(runs, committed) for runs in plan.runs.by_point
+            }
             before, after = plan.steps_outside
             self._n_runs = plan.n_in_all or len(plan.runs)
-            self._n_ended = sum(each.ended_runs for each in counts.values())
+            self._n_ended = sum(point_counts.ended_runs for point_counts in counts.values())
             self._n_ended += plan.replicates.start if plan.replicates else 0
-            self._total = before + sum(each.steps for each in counts.values()) + after
-            self._done = before + sum(each.done_steps for each in counts.values())
+            self._total = (
+                before + sum(point_counts.steps for point_counts in counts.values()) + after
+            )
+            self._done = before + sum(point_counts.done_steps for point_counts in counts.values())
             self._tenth = 10 * self._done // self._total
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
             if not before:
@@ -187,12 +212,12 @@ class Terminal(ProgressListener):
                 self._bar_of |= dict.fromkeys(labels, bar)
 
     def handed_out(self, spec: RunSpec, steps: int) -> None:
-        """Follow a run until it has ended."""
+        """Start tracking a run that was sent to a worker with `steps` steps already done."""
         if spec.run_key not in self._open:
             self._open[spec.run_key] = _OpenRun(spec.steps, steps, self._bar_of.get(spec.point))
 
     def went_back(self, run_key: str, step: int) -> None:
-        """Take back the steps that the run repeats."""
+        """Move the progress back, because the run restarts from the earlier step `step`."""
         self.committed(run_key, step - self._open[run_key].steps)
 
     def committed(self, run_key: str, steps: int) -> None:
@@ -205,7 +230,7 @@ class Terminal(ProgressListener):
             if run.bar is not None:
                 self.display.advance(run.bar, steps)
             tenth = 10 * self._done // self._total
-            is_shown = self.is_live or self._has_one_bar  # by bars, or by rounds
+            is_shown = self.is_live or self._has_one_bar  # as bars, or as a line per round
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {self._runs_ended()}[/]")
@@ -215,7 +240,7 @@ class Terminal(ProgressListener):
         return f"{self._n_ended} of {self._n_runs} runs{failed}"
 
     def ended(self, run_key: str, error: str | None) -> None:
-        """Count a run, and show why it failed unless another one has failed alike."""
+        """Count an ended run. Print its error, unless the same error was already printed."""
         with self._lock:
             self._open.pop(run_key, None)
             self._n_ended += 1
@@ -227,12 +252,16 @@ class Terminal(ProgressListener):
                 self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
 
     def reused(self, run_key: str) -> None:
-        """Count a run and the steps that it lacked."""
+        """Count a run that another command has finished as ended, with all its remaining steps."""
         self.committed(run_key, self._open[run_key].horizon)
         self.ended(run_key, None)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
-        """Show the means above the bars after each tenth of the runs, from when each point can have one."""
+        """Show a table of provisional means above the bars, updated after each tenth of the runs.
+
+        The first table also waits until as many runs have ended as there are points, or half of all
+        runs if that is fewer.
+        """
         (n_needed, due) = self._next_table
         began = time.monotonic()
         n_first = max(self._n_runs / 10, min(self._n_points, self._n_runs / 2))
@@ -243,13 +272,13 @@ class Terminal(ProgressListener):
             self._next_table = self._n_ended + max(1, self._n_runs // 10), began + pause
 
     def _show_table(self, table: Callable[[], ReportTable | None]) -> None:
-        room = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
-        found = table() if room >= FEWEST_LINES else None
-        self.display.show(found and at_a_glance(found, self.console, room))
+        max_lines = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
+        means = table() if max_lines >= FEWEST_LINES else None
+        self.display.show(means and at_a_glance(means, self.console, max_lines))
 
     def note(self, text: str) -> None:
-        """Show a note. A line that starts with a label wraps under its own text."""
-        lines = [_hanging(line, self.console.width) for line in text.split("\n")]
+        """Print a note. A line that starts with a label is wrapped with a hanging indent."""
+        lines = [_wrap_with_hanging_indent(line, self.console.width) for line in text.split("\n")]
         self.console.print("\n".join(lines), markup=False, emoji=False)
 
     def warn(self, text: str) -> None:
@@ -257,7 +286,10 @@ class Terminal(ProgressListener):
         show_warning(text, self.console)
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Keep what an edit has done, to show it below the answer. Many changes get no table."""
+        """Store how an edit changed the results, to print that below the answer.
+
+        With more than `MAX_CHANGES` changes, a command that lists them is shown instead of a table.
+        """
         is_few = bool(found.tables) and len(found.tables[0].rows) <= MAX_CHANGES
         notes = list(found.answer.notes)
         notes += [
@@ -269,24 +301,28 @@ class Terminal(ProgressListener):
         self._changes = Findings(answer, tables=found.tables if is_few else ())
 
     def compared(self, outcome: Outcome) -> None:
-        """Show the results and the answer, with what speaks against them."""
+        """Print the results, the answer and the warnings."""
         self._has_answered = True
         self.display.show(None)
-        found = in_short(outcome.conclusion)
+        findings = in_short(outcome.conclusion)
         notes = (
-            note for note in found.answer.notes if self._explains or note != found.answer.legend
+            note
+            for note in findings.answer.notes
+            if self._explains or note != findings.answer.legend
         )
-        warnings = [each for each in found.warnings if each.code not in OF_TABLES]
-        found = replace(found, answer=replace(found.answer, notes=tuple(notes)), warnings=warnings)
-        room = SCREEN_LINES - LINES_BELOW
+        warnings = [warning for warning in findings.warnings if warning.code not in OF_TABLES]
+        findings = replace(
+            findings, answer=replace(findings.answer, notes=tuple(notes)), warnings=warnings
+        )
+        max_lines = SCREEN_LINES - LINES_BELOW
         if outcome.state != State.FINISHED:
-            room -= LINES_OF_ERROR
+            max_lines -= LINES_OF_ERROR
         self.console.print()
         if self._changes is not None:
-            unseen = Console(quiet=True, width=self.console.width)
-            room -= 1 + show_findings(self._changes, unseen, has_heading=True)
-        most_text = room - (SCREEN_LINES - TEXT_LINES) if self._changes is None else None
-        show_findings(found, self.console, room=max(1, room - 1), most_text=most_text)
+            quiet_console = Console(quiet=True, width=self.console.width)
+            max_lines -= 1 + show_findings(self._changes, quiet_console, has_heading=True)
+        most_text = max_lines - (SCREEN_LINES - TEXT_LINES) if self._changes is None else None
+        show_findings(findings, self.console, room=max(1, max_lines - 1), most_text=most_text)
         self.console.print()
         if self._changes is not None:
             show_findings(self._changes, self.console, has_heading=True)
@@ -309,7 +345,7 @@ class Terminal(ProgressListener):
             self.console.print(hint, soft_wrap=True)
 
 
-def _hanging(line: str, width: int) -> str:
+def _wrap_with_hanging_indent(line: str, width: int) -> str:
     label = re.match(r"[a-z]+ {2,}", line)
     if label is None:
         return line
@@ -320,14 +356,14 @@ def _hanging(line: str, width: int) -> str:
 
 
 class _Counts(NamedTuple):
-    """How far a point has come."""
+    """The progress of one point."""
 
     steps: int
     done_steps: int
     ended_runs: int
 
 
-def _counts(runs: PointRuns, committed: Mapping[str, int]) -> _Counts:
+def _count_progress(runs: PointRuns, committed: Mapping[str, int]) -> _Counts:
     horizon = runs.pattern.steps
     done = [committed.get(key, 0) for key in runs.run_keys()] if committed else []
     return _Counts(len(runs) * horizon, sum(done), sum(steps >= horizon for steps in done))

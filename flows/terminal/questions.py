@@ -1,4 +1,4 @@
-"""Ask the user, if there is one."""
+"""Ask the user for confirmation, if the command runs interactively."""
 
 from __future__ import annotations
 
@@ -11,11 +11,14 @@ from quorumlab.sim_core.text.escaping import printable
 
 
 def agrees(reason: str, question: str) -> bool:
-    """Return the answer at a terminal. A pipe or a background job is not asked, and says no."""
+    """Print `reason`, ask a yes-or-no question, and return the answer.
+
+    In a pipe or a background job, return False without asking.
+    """
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         return False
     try:
-        is_in_front = os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
-    except OSError:  # it is not the terminal that controls this process
-        is_in_front = True
-    return is_in_front and typer.confirm(f"{printable(reason)}.\n{question}", default=True)
+        is_foreground = os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
+    except OSError:  # stdin is not the controlling terminal of this process
+        is_foreground = True
+    return is_foreground and typer.confirm(f"{printable(reason)}.\n{question}", default=True)

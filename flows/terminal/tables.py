@@ -18,41 +18,46 @@ SHADES = (
     *(f"#ffffff on #{colour}" for colour in ("440154", "472d7b", "3b528b", "2c728e", "21918c")),
     *(f"#000000 on #{colour}" for colour in ("28ae80", "5ec962", "addc30", "fde725")),
 )
-"""From low to high, as in the heat maps of the report."""
+"""Cell styles from the lowest value to the highest, as in the heat maps of the report."""
 
 
 def at_a_glance(table: ReportTable, console: Console, n_lines: int) -> Group:
-    """Return a table of means with its title, thinned out to so many lines and to the terminal's width."""
+    """Render a table of means with its title, reduced to `n_lines` and the terminal's width."""
     part = table.thinned(n_lines - 2, MAX_COLUMNS)
-    while part.is_map and len(part.heads) > 3 and not _fits(_drawn(part), console):
+    while part.is_map and len(part.heads) > 3 and not _fits(_render(part), console):
         part = table.thinned(n_lines - 2, len(part.heads) - 2)
-    drawn = _drawn(part)
-    if not part.is_map and not _fits(drawn, console):
-        drawn = _drawn(_narrowed(part, console))
-    return Group(for_terminal(part.title, "italic"), drawn)
+    rendered = _render(part)
+    if not part.is_map and not _fits(rendered, console):
+        rendered = _render(_drop_optional_columns(part, console))
+    return Group(for_terminal(part.title, "italic"), rendered)
 
 
 def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
-    """Yield a table turned, if it may be and fits so. Otherwise, further tables take what does not fit."""
+    """Yield a table as one or more Rich tables that fit the terminal's width.
+
+    If the table has optional columns, they are dropped as needed. Otherwise the table is
+    transposed, if that is allowed and the result fits. Failing that, its columns are split across
+    several tables.
+    """
     if table.optional:
-        yield _drawn(_narrowed(table, console))
+        yield _render(_drop_optional_columns(table, console))
         return
-    if table.columns_are and _fits(turned := _drawn(table.turned()), console):
-        yield turned
+    if table.columns_are and _fits(transposed := _render(table.turned()), console):
+        yield transposed
         return
-    places = list(range(len(table.heads) - 1))
-    while places:
-        for n in range(len(places), 0, -1):
-            part = _drawn(table.columns(places[:n]))
+    column_indices = list(range(len(table.heads) - 1))
+    while column_indices:
+        for n in range(len(column_indices), 0, -1):
+            part = _render(table.columns(column_indices[:n]))
             if _fits(part, console):
                 break
         yield part
-        places = places[n:]
+        column_indices = column_indices[n:]
 
 
-def _narrowed(table: ReportTable, console: Console) -> ReportTable:
+def _drop_optional_columns(table: ReportTable, console: Console) -> ReportTable:
     for unwanted in table.optional:
-        if not _fits(_drawn(table), console):
+        if not _fits(_render(table), console):
             table = table.columns([k for k, head in enumerate(table.heads[1:]) if head != unwanted])
     return table
 
@@ -62,27 +67,27 @@ def _fits(table: Table, console: Console) -> bool:
     return console.measure(table, options=unbounded).maximum <= console.width
 
 
-def _drawn(table: ReportTable) -> Table:
-    drawn = Table(box=None, pad_edge=False, padding=0 if table.is_map else (0, 1))
-    drawn.add_column(for_terminal(table.heads[0]), overflow="fold", no_wrap=table.has_words)
+def _render(table: ReportTable) -> Table:
+    rendered = Table(box=None, pad_edge=False, padding=0 if table.is_map else (0, 1))
+    rendered.add_column(for_terminal(table.heads[0]), overflow="fold", no_wrap=table.has_words)
     if table.is_map:
-        return _shaded(drawn, table)
+        return _add_shaded_cells(rendered, table)
     for head in table.heads[1:]:
         is_text = table.has_words or head in ("", "verdict")
-        drawn.add_column(
+        rendered.add_column(
             for_terminal(head), justify="left" if is_text else "right", overflow="fold"
         )
     for row in table.rows:
         *cells, last = map(for_terminal, [row.name, *row.cells])
         last.stylize(STYLES.get(row.css_class, ""))
-        drawn.add_row(*cells, last)
-    return drawn
+        rendered.add_row(*cells, last)
+    return rendered
 
 
-def _shaded(drawn: Table, table: ReportTable) -> Table:
-    known = [value / 2 for row in table.rows for value in row.values if not math.isnan(value)]
-    low = min(known, default=0.0)
-    high = max(known, default=0.0)
+def _add_shaded_cells(rendered: Table, table: ReportTable) -> Table:
+    half_values = [value / 2 for row in table.rows for value in row.values if not math.isnan(value)]
+    low = min(half_values, default=0.0)
+    high = max(half_values, default=0.0)
 
     def cell(text: str, value: float = math.nan) -> Text:
         if math.isnan(value) or low == high:
@@ -92,7 +97,7 @@ def _shaded(drawn: Table, table: ReportTable) -> Table:
         )
 
     for head in table.heads[1:]:
-        drawn.add_column(cell(head), justify="right", overflow="fold")
+        rendered.add_column(cell(head), justify="right", overflow="fold")
     for row in table.rows:
-        drawn.add_row(for_terminal(f"{row.name} "), *map(cell, row.cells, row.values))
-    return drawn
+        rendered.add_row(for_terminal(f"{row.name} "), *map(cell, row.cells, row.values))
+    return rendered

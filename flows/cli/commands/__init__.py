@@ -1,11 +1,13 @@
-"""What each command does. Its options and its help are declared one folder up.
+"""The implementations of the commands. Options and help texts are declared in the parent package.
 
-Most modules have the name of their command. These do not:
+Most modules are named after their command. The exceptions are:
 
-- `inspect.py` has `status` and `verify`, `delete.py` has `clean EXPERIMENT`, `extend.py` applies the
-  keys of `resume`, and `reconcile.py` also has `publish`.
-- `compare_stored.py` chooses between `compare.py` (points against a baseline) and `compare_against.py`
-  (each point against its earlier self). `compare_table.py` compares tables of other programs.
+- `inspect.py` implements `status` and `verify`, `delete.py` implements `clean EXPERIMENT`,
+  `extend.py` applies the overrides of `resume`, and `reconcile.py` also implements `publish`.
+- `compare_stored.py` chooses between `compare.py` (points against a baseline) and
+  `compare_against.py` (each point against the same point of an earlier experiment).
+  `compare_table.py` compares tables from other programs.
 - `benchmark_model.py` measures a user's model, and `benchmark.py` measures quorumlab itself.
-- `debugger.py` is no command. `replay_debug.py` executes it in the model's Python.
+- `debugger.py` is not a command. It is a script that `replay_debug.py` runs with the model's Python
+  interpreter.
 """

@@ -1,10 +1,10 @@
-"""The `archive` command: pack experiments with all that a stranger needs to repeat them.
+"""The `archive` command: pack experiments with everything that others need to repeat them.
 
-`flows/archive/__init__.py` explains what goes in and why. This module adds the calibrations that the
-experiments draw from, has the project staged in a temporary folder, and writes the reports again from
-the staged ledger. The author's own reports are not copied, because they may name local paths or be
-older than the runs. A last search of all files warns of local paths that could not be removed, and
-refuses a password among the settings. Only then is the ZIP file written.
+`flows/archive/__init__.py` explains the contents of an archive. This module adds the calibrations
+that the experiments draw from, stages the project in a temporary folder, and writes the reports
+again from the staged ledger. The author's reports are not copied, because they may contain local
+paths or be older than the runs. A final scan of all files warns of local paths that could not be
+removed, and raises if the settings contain a password. Only then is the ZIP file written.
 """
 
 from __future__ import annotations
@@ -56,6 +56,14 @@ def archive_experiments(
 ) -> None:
     """Write experiments, and the calibrations that they draw from, into a new ZIP file.
 
+    Args:
+        folder: The workspace folder.
+        names: The names of the experiments.
+        target: The ZIP file to create.
+        console: Where to print.
+        include: Further files or folders of the project to pack.
+        exclude: Files or folders of the project to leave out.
+
     Raises:
         UserError: an experiment is missing or has not ended, the file exists, or a path cannot be
             included or excluded.
@@ -73,7 +81,7 @@ def archive_experiments(
         top = temporary.resolve()
         staged = top / PROJECT / WORKSPACE
         with opened(folder) as (place, ledger):
-            experiments = _chosen(ledger, names)
+            experiments = _select_experiments(ledger, names)
             status.update("copying the project and the ledger")
             project = stage(ledger, experiments, top / PROJECT, choices)
         text, python = requirements_of(experiments, place.folder)
@@ -81,7 +89,7 @@ def archive_experiments(
         study = []
         for experiment in reversed(experiments):
             status.update(f"writing the report of {experiment.name}")
-            study.append(_reported(staged, experiment.name))
+            study.append(_write_report(staged, experiment.name))
         manifest = Manifest(
             format=container.FORMAT,
             quorumlab=version("quorumlab"),
@@ -92,37 +100,40 @@ def archive_experiments(
         )
         status.update("packing")
         describe(top, target.name, manifest, study)
-        warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
+        warnings = [
+            *_stale_posterior_warnings(experiments, study),
+            *_check_private_content(top, project.paths),
+        ]
         warnings += [*conflicts_among(experiments, place.folder), *unpinned_in(text)]
         container.pack(top, target)
     # The ZIP file may lie in the project, and must not count as a new input of the model.
     note_own_files(place.folder, [target.absolute()])
-    _say(manifest, project.listing, [*project.warnings, *warnings], target, console)
+    _print_summary(manifest, project.listing, [*project.warnings, *warnings], target, console)
 
 
 def _calibration_of(experiment: Experiment) -> str | None:
-    """Return the name of the experiment that another may draw from."""
+    """Return the name of the calibration from which an experiment may draw its inputs."""
     table = Path(experiment.config.get("uncertainty", {}).get("table") or "")
     return (table.parent.name if table.name == POSTERIOR else table.name) or None
 
 
-def _chosen(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
-    """Return experiments with their calibrations, the latest first."""
-    found = {name: find_experiment(ledger, name) for name in names}
-    for name in filter(None, list(map(_calibration_of, found.values()))):
+def _select_experiments(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
+    """Return the named experiments and their calibrations, the latest first."""
+    experiments = {name: find_experiment(ledger, name) for name in names}
+    for name in filter(None, list(map(_calibration_of, experiments.values()))):
         if (fit := ledger.experiment(name)) and readable_config(fit).calibrate.is_set:
-            found[name] = fit
-    for name, experiment in found.items():
+            experiments[name] = fit
+    for name, experiment in experiments.items():
         if (state := state_of(ledger, experiment)) not in ENDED:
             advice = (
                 "Wait for it" if state == State.RUNNING else f"Finish it: quorumlab resume {name}"
             )
             raise UserError(f"experiment {name} is {state}. {advice}")
-    return sorted(found.values(), key=lambda experiment: -experiment.created_at)
+    return sorted(experiments.values(), key=lambda experiment: -experiment.created_at)
 
 
-def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
-    """Write the files of an experiment from the archive's own ledger, so that they agree with it."""
+def _write_report(workspace: Path, name: str) -> tuple[Origin, Outcome]:
+    """Write an experiment's result files from the staged ledger, so that both agree."""
     config = stored_config(workspace, name)
     folder = Workspace(workspace).experiment(name)
     changes = {
@@ -140,7 +151,7 @@ def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
         return origin_of(find_experiment(ledger, name), config, workspace, counts), outcome
 
 
-def _other_posteriors(
+def _stale_posterior_warnings(
     experiments: Sequence[Experiment], study: Sequence[tuple[Origin, Outcome]]
 ) -> Iterator[str]:
     fits = {
@@ -154,12 +165,16 @@ def _other_posteriors(
         if fits.get(name or "", drawn) != drawn:
             yield (
                 f"{experiment.name} drew from an earlier state of the calibration {name}. The archive "
-                "has those draws, and the calibration as it is today"
+                "has those draws, and the current state of the calibration"
             )
 
 
-def _private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
-    """Yield warnings about what is part of the study itself, and so could not be removed."""
+def _check_private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
+    """Yield a warning about local paths that are part of the study, and so could not be removed.
+
+    Raises:
+        UserError: a setting seems to contain a password.
+    """
     files = {
         name.removeprefix(f"{PROJECT}/"): path
         for name, path in container.files_in(top).items()
@@ -180,7 +195,7 @@ def _private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
         )
 
 
-def _say(
+def _print_summary(
     manifest: Manifest,
     listing: Sequence[str],
     warnings: Sequence[str],

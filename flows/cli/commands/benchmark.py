@@ -86,8 +86,16 @@ def benchmark(
 ) -> list[str]:
     """Run benchmarks, print and save the results, and return the cases that failed or regressed.
 
-    The report goes to the folder `benchmarks` of the workspace, to its MLflow, and to `output`, a file
-    `.json` or `.csv`. `baseline` is an earlier report to compare with.
+    Args:
+        cases: The cases to measure.
+        workspace: The workspace folder. The report is saved in its subfolder `benchmarks`.
+        console: Where to print.
+        repeat: The number of samples of each case.
+        output: A `.json` or `.csv` file to which the report is also written.
+        baseline: An earlier report to compare with.
+        threshold: The smallest slowdown that counts as a regression, such as 0.2 for 20 %.
+        tracking: Where to publish the report: "mlflow_local", "mlflow_server" or "off". Defaults to
+            the server if `MLFLOW_TRACKING_URI` is set, and otherwise to the workspace's MLflow.
 
     Raises:
         DataError: the baseline is not a report of these cases.
@@ -116,25 +124,33 @@ def show_report(
     earlier: Sequence[Mapping[str, Any]] = (),
     threshold: float = REGRESSION,
 ) -> list[str]:
-    """Print a report with its changes since `before` and its trends; return the cases that regressed."""
+    """Print a benchmark report, and return the names of the cases that regressed.
+
+    Args:
+        report: The report to print.
+        console: Where to print.
+        before: An earlier report, against which the changes are computed.
+        earlier: All earlier reports, the oldest first, from which the trends are computed.
+        threshold: The smallest slowdown that counts as a regression, such as 0.2 for 20 %.
+    """
     medians = defaultdict(list)
-    for row in (row for each in earlier for row in each["results"]):
+    for row in (row for earlier_report in earlier for row in earlier_report["results"]):
         medians[row["name"]].append(row["median"])
-    found = {} if before is None else compare_reports(before, report, threshold)
-    slower = [name for name, change in found.items() if change.verdict == Verdict.SLOWER]
-    table = _table("median", "p95", "unit", "ratio", "change", "trend")
+    change_by_case = {} if before is None else compare_reports(before, report, threshold)
+    slower = [name for name, change in change_by_case.items() if change.verdict == Verdict.SLOWER]
+    table = _new_table("median", "p95", "unit", "ratio", "change", "trend")
     for row in report["results"]:
         name = row["name"]
         ratio = row.get("ratio", {"median": None})["median"]
-        figures = (_figure(row["median"]), _figure(row["p95"]), row["unit"])
-        shown = f"{found[name].ratio - 1:+.0%}" if name in found else ""
+        figures = (_format_number(row["median"]), _format_number(row["p95"]), row["unit"])
+        change_text = f"{change_by_case[name].ratio - 1:+.0%}" if name in change_by_case else ""
         if name in slower:
-            shown += " regression"
+            change_text += " regression"
         direction = trend([*medians[name], row["median"]])
-        table.add_row(Text(name), *figures, f"{ratio:.2f}" if ratio else "", shown, direction)
+        table.add_row(Text(name), *figures, f"{ratio:.2f}" if ratio else "", change_text, direction)
     console.print(table)
     _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
-    for name, change in found.items():
+    for name, change in change_by_case.items():
         sentence = f"{name}: {change}."
         if change.verdict == Verdict.UNDECIDED:
             sentence += " To decide, measure both with a higher --repeat."
@@ -143,23 +159,26 @@ def show_report(
 
 
 def _show_programs(rows: Sequence[Mapping[str, Any]], console: Console) -> None:
-    """Print what whole programs used. The driver is the main process, without workers and servers."""
-    table = _table("driver's CPU, s", "driver's peak, MB", "disk, MB")
+    """Print the resources that whole programs used.
+
+    The driver is the main process, without workers and servers.
+    """
+    table = _new_table("driver's CPU, s", "driver's peak, MB", "disk, MB")
     for row in rows:
         figures = (row["driver_seconds"], row["peak_rss_mb"], row["disk_mb"])
-        table.add_row(Text(row["name"]), *map(_figure, figures))
+        table.add_row(Text(row["name"]), *map(_format_number, figures))
     if rows:
         console.print(table)
 
 
-def _table(*titles: str) -> Table:
+def _new_table(*titles: str) -> Table:
     return Table(Column("case", overflow="fold"), *titles, box=SIMPLE_HEAD, collapse_padding=True)
 
 
-def _figure(value: float) -> str:
+def _format_number(value: float) -> str:
     """Format a value with three digits or more, and no exponent for large ones.
 
-    >>> _figure(1234.5), _figure(0.04567)
+    >>> _format_number(1234.5), _format_number(0.04567)
     ('1,234', '0.0457')
     """
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
@@ -167,7 +186,7 @@ def _figure(value: float) -> str:
 
 def show_trends(workspace: Path, names: Sequence[str], console: Console) -> None:
     """Print the latest figures and the trend of the named cases, or of all."""
-    rows = [row for each in history(workspace) for row in each["results"]]
+    rows = [row for report in history(workspace) for row in report["results"]]
     latest = {row["name"]: row for row in rows if not names or row["name"] in names}
     if not latest:
         console.print(f"{workspace / FOLDER} has no such reports yet", markup=False)

@@ -44,20 +44,21 @@ from quorumlab.tasks.mlflow.client import tracking_address
 SAMPLES = 5
 MAX_SAMPLES = 20
 EXPONENT_MARGIN = 0.12
+"""Sampling continues until the growth exponent's confidence interval has this half-width."""
 EXPONENT_SECONDS = 180.0
-"""Further samples are taken until an exponent is known this well, or this time is over."""
+"""The time after which no further samples are taken to improve the growth exponent."""
 MAX_POINTS = 50
 
 
 @dataclass(frozen=True)
 class Measured:
-    """What a benchmark has found."""
+    """The results of a benchmark."""
 
     rows: list[Row]
     sentences: list[str]
-    """The answer comes last, where the terminal keeps it in view."""
+    """The sentences to print. The answer comes last, so that it stays visible in the terminal."""
     more: dict[str, Any]
-    """Further parts of the report."""
+    """Additional fields for the report."""
 
 
 def benchmark_model(
@@ -68,10 +69,18 @@ def benchmark_model(
     rule: Rule = Rule(),  # noqa: B008 - it is frozen
     output: Path | None = None,
 ) -> list[str]:
-    """Time each point of a configuration, keep the report, and return the points that are slower.
+    """Time each point of a configuration, save the report, and return the slower points.
+
+    Args:
+        compose: Takes additional overrides, and returns the configuration and its points.
+        console: Where to print.
+        against: A Git revision or an experiment to compare with. If None, only time the model.
+        rule: The number of samples, and the threshold and significance level of a comparison.
+        output: A `.json` or `.csv` file to which the report is also written.
 
     Raises:
-        UserError: the configuration or `against` cannot be used, or one sample is to decide.
+        UserError: the configuration or `against` cannot be used, or a comparison is limited to one
+            sample.
         RunFailed: the model has failed.
     """
     if against is not None and rule.repeat == 1:
@@ -90,26 +99,28 @@ def benchmark_model(
     if config.tracking.kind != "off":
         tracking_address(config.tracking, config.workspace)
     reference = None if against is None else find_reference(against, plan, config.workspace)
-    every = range(len(plan.labels))
+    all_points = range(len(plan.labels))
     with ExitStack() as stack:
-        subjects = stack.enter_context(subjects_of(plan, every, config.workspace))
+        subjects = stack.enter_context(subjects_of(plan, all_points, config.workspace))
         earlier: list[Subject] = []
         if reference is not None:
             composed = reference.compose(compose)
             with reference.naming_errors():
                 earlier = stack.enter_context(
-                    subjects_of(plan_of(*composed), every, config.workspace, f"in {reference.name}")
+                    subjects_of(
+                        plan_of(*composed), all_points, config.workspace, f"in {reference.name}"
+                    )
                 )
         workspace = open_workspace(config.workspace).folder
         say_what_is_shared(plan.configs[0], "the benchmark", console)
         with showing_activity(console) as show:
             if reference is None:
-                found = _measure(subjects, plan, rule.repeat, show)
+                measured = _measure(subjects, plan, rule.repeat, show)
             else:
-                found = _compare(subjects, earlier, reference, rule, show)
-        sentences = [*on_outside_files([*subjects, *earlier]), *found.sentences]
-        report = model_report(subjects[0], found.rows) | found.more | {"sentences": sentences}
-    console.print(_table(found.rows))
+                measured = _compare(subjects, earlier, reference, rule, show)
+        sentences = [*on_outside_files([*subjects, *earlier]), *measured.sentences]
+        report = model_report(subjects[0], measured.rows) | measured.more | {"sentences": sentences}
+    console.print(_results_table(measured.rows))
     for sentence in sentences:
         console.print(for_terminal(sentence), soft_wrap=not console.is_terminal)
     file = keep_report(report, workspace, output)
@@ -118,7 +129,9 @@ def benchmark_model(
         for_terminal(f"report  {config.workspace / file.relative_to(workspace)}", "dim"),
         soft_wrap=True,
     )
-    slower = (row for row in found.rows if row.get("against", {}).get("verdict") == Verdict.SLOWER)
+    slower = (
+        row for row in measured.rows if row.get("against", {}).get("verdict") == Verdict.SLOWER
+    )
     return [row["name"] for row in slower]
 
 
@@ -137,13 +150,13 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     times = turns.warm or turns.cold
     rows = list(map(timing_row, subjects, timings, times))
     sentences = list(on_warm_up(subjects[-1], timings[-1]))
-    more = dict[str, Any]()
+    extra_fields = dict[str, Any]()
     if (growth := growth_of(plan.values, turns.with_size)) is not None:
         ending = " That includes the warm-up, which grows too." if turns.warm_up_grows else ""
         sentences.append(f"{growth}{ending}")
-        ends = {"low": growth.exponent.ci_low, "high": growth.exponent.ci_high}
-        more["growth"] = {"key": growth.key, "exponent": growth.exponent.mean, **ends}
-    return Measured(rows, sentences, more)
+        interval = {"low": growth.exponent.ci_low, "high": growth.exponent.ci_high}
+        extra_fields["growth"] = {"key": growth.key, "exponent": growth.exponent.mean, **interval}
+    return Measured(rows, sentences, extra_fields)
 
 
 def _compare(
@@ -154,9 +167,9 @@ def _compare(
     show: Show,
 ) -> Measured:
     pairs = list(zip(subjects, earlier, strict=True))
-    for subject in (each for pair in pairs for each in reversed(pair)):
+    for subject in (member for pair in pairs for member in reversed(pair)):
         show(f"trying {subject.name} {subject.version_name}".rstrip())
-        subject.script(0)  # a version that fails does so before anything is timed
+        subject.script(0)  # if a version is broken, fail before anything is timed
     for pair in pairs:
         expect_own_files(*pair)
     changes = differences(*pairs[0])
@@ -175,11 +188,11 @@ def _compare(
             "identical": sameness.is_identical and not is_partial,
             "seeds_compared": sameness.n_seeds,
         }
-        sentences += _verdict(new, speed, sameness, is_partial=is_partial)
+        sentences += _verdict_lines(new, speed, sameness, is_partial=is_partial)
     if lacks_draws:
         sentences.append(
             f"Not compared: the values that {reference.name} has drawn. To compare some, add its "
-            "settings of uncertainty, or uncertainty.table=NAME for a calibration"
+            "uncertainty settings, or uncertainty.table=NAME for a calibration"
         )
     if left_out:
         n = len(left_out)
@@ -192,7 +205,7 @@ def _compare(
     return Measured(rows, sentences, {})
 
 
-def _verdict(
+def _verdict_lines(
     subject: Subject, speed: Speed, sameness: Sameness, *, is_partial: bool
 ) -> Iterator[str]:
     ending = ""
@@ -213,18 +226,18 @@ def _verdict(
     yield from (f"  {sentence}" for sentence in sameness.sentences())
 
 
-def _table(rows: Sequence[Row]) -> Table:
+def _results_table(rows: Sequence[Row]) -> Table:
     titles = ("run", "p95", "warm-up", "import", "peak MiB", "samples")
     columns = (Column(title, justify="right", no_wrap=True) for title in titles)
     table = Table(Column("model", overflow="fold"), *columns, box=SIMPLE_HEAD, padding=0)
     for row in rows:
-        table.add_row(for_terminal(row["name"]), *_cells(row))
+        table.add_row(for_terminal(row["name"]), *_row_cells(row))
         if (old := row.get("against")) is not None:
-            table.add_row(for_terminal(f"  in {old['name']}"), *_cells(old))
+            table.add_row(for_terminal(f"  in {old['name']}"), *_row_cells(old))
     return table
 
 
-def _cells(row: Row) -> list[str]:
+def _row_cells(row: Row) -> list[str]:
     warm_up = row["warm_up_seconds"]
     cells = [
         seconds_in_words(row["median"]),

@@ -21,11 +21,15 @@ def calibrate(
 ) -> None:
     """Run a calibration and print its estimates.
 
-    With `as_json`, print `calibration.json` to stdout and everything else to stderr.
+    Args:
+        overrides: `KEY=VALUE` arguments for Hydra.
+        config_name: The Hydra config to compose.
+        as_json: Print `calibration.json` to stdout and everything else to stderr.
+        dry_run: Only show how the data is read, and estimate the cost.
 
     Raises:
         UserError: the settings or the data cannot be used.
-        RunFailed: a run is invalid, or all of the first round have failed.
+        RunFailed: a run is invalid, or every run of the first round failed.
     """
     config, points = compose_experiment(overrides, config_name=config_name)
     expect_calibration(config)

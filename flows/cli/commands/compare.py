@@ -56,10 +56,28 @@ def compare_experiments(
     opening: str = "",
     where: Where | None = None,
 ) -> tuple[Report, dict[str, Any]]:
-    """Print a comparison with a baseline, and return the report and its metadata.
+    """Print a comparison of points with a baseline, and return the report and its metadata.
 
-    Points of several experiments are called EXPERIMENT/POINT. Baseline, metrics and smallest
-    effect default to the configuration of the first experiment. `opening` is printed first.
+    If there are several experiments, their points are labelled EXPERIMENT/POINT. Options that are
+    not given default to the settings of the first experiment.
+
+    Args:
+        ledger: The ledger that stores the experiments.
+        names: The names of the experiments.
+        console: Where to print.
+        baseline: The label of the point with which the others are compared.
+        metrics: The metrics to compare, each optionally followed by `:higher` or `:lower`.
+        alpha: The significance level.
+        smallest_effect: The smallest relevant differences, in the format of `parse_smallest`.
+        across_versions: Allow results from different versions of the model.
+        deterministic: The model uses no randomness, so differences are exact.
+        percentiles: Percentiles across runs to report as well.
+        tradeoff: Two metrics, for which the cost per unit of effect is reported.
+        bands: Whether to show the spread of curves.
+        group: A column of a recorded table, to compare within each of its groups.
+        html_file: Where to write an HTML report.
+        opening: A string to print before the comparison.
+        where: Use only the points with these values of factors.
 
     Raises:
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
@@ -75,7 +93,7 @@ def compare_experiments(
     from quorumlab.tasks.report.origin import origin_of
 
     names = list(dict.fromkeys(names))
-    about: list[dict[str, Any]] = []
+    metadata: list[dict[str, Any]] = []
     origins: list[Origin] = []
     labels: list[str] = []
     records: list[RunRecord] = []
@@ -84,24 +102,29 @@ def compare_experiments(
     questions = {name: questions_of(config) for name, config in configs.items()}
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
-    metrics, of_tables = with_tables(ledger, names, metrics, group)
-    asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
+    metrics, table_notes = with_tables(ledger, names, metrics, group)
+    requested_metrics = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     outcomes: dict[str, Definition] = {}
-    for config in configs.values():  # where they disagree, the first experiment's definition holds
+    for config in configs.values():  # on a conflict, the first experiment's definition wins
         outcomes |= {k: v for k, v in config.named_outcomes.items() if k not in outcomes}
-    found = {
-        name: collect_results(ledger, name, metrics=asked, units=units, outcomes=outcomes)
+    results_by_name = {
+        name: collect_results(
+            ledger, name, metrics=requested_metrics, units=units, outcomes=outcomes
+        )
         for name in names
     }
-    named = merged(results.meanings for results in found.values()).named
-    runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
+    named_outcomes = merged(results.meanings for results in results_by_name.values()).named
+    runs = {
+        name: with_expressions(ledger, results_by_name[name].records, named_outcomes)
+        for name in names
+    }
     for name, experiment in experiments.items():
-        results = found[name]
+        results = results_by_name[name]
         seed = configs[name].experiment.seed
         versions = tuple(model_versions(ledger, name))
         counts = sum(r.state == "finished" for r in results.records), len(results.records)
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
-        about.append(
+        metadata.append(
             {"name": name, "model_versions": versions, "seed": seed, "points": results.labels}
             | configs[name].experiment.model_dump(mode="json", include={"seeds"}, exclude_none=True)
         )
@@ -121,30 +144,34 @@ def compare_experiments(
     for outcome, definition in outcomes.items():
         if any(c.named_outcomes.get(outcome, definition) != definition for c in configs.values()):
             notes.append(
-                f"the experiments define {outcome} differently. Here it is {definition.formula} in all, "
-                "with the first one's direction"
+                f"the experiments define {outcome} differently. This comparison uses {definition.formula} "
+                "for all of them, with the first experiment's direction"
             )
-    expect_named(ledger, records, asked)
+    expect_named(ledger, records, requested_metrics)
     if settings.baseline and len(names) > 1:
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
-    own = Question.of(configs[names[0]])
-    shown = records_where(records, where or own.where)
-    labels_shown = (
-        list(dict.fromkeys(run.label for run in shown)) if shown is not records else labels
+    stored_question = Question.of(configs[names[0]])
+    selected_records = records_where(records, where or stored_question.where)
+    selected_labels = (
+        list(dict.fromkeys(run.label for run in selected_records))
+        if selected_records is not records
+        else labels
     )
-    if where and settings.baseline not in labels_shown:
+    if where and settings.baseline not in selected_labels:
         settings = settings.model_copy(update={"baseline": None})
     question = replace(
-        own if len(names) == 1 else replace(own, race=None, one_at_a_time=(), with_effects=False),
-        with_bands=own.with_bands if bands is None else bands,
+        stored_question
+        if len(names) == 1
+        else replace(stored_question, race=None, one_at_a_time=(), with_effects=False),
+        with_bands=stored_question.with_bands if bands is None else bands,
         baseline=baseline or settings.baseline,
-        metrics=own.metrics_for(metrics),
+        metrics=stored_question.metrics_for(metrics),
         alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
         is_deterministic=deterministic or settings.deterministic,
         percentiles=tuple(percentiles) or settings.percentiles,
         tradeoff=tradeoff or (None if metrics else settings.tradeoff),
-        where=where or own.where,
+        where=where or stored_question.where,
     )
     if where:
         question = replace(question, race=None)
@@ -152,17 +179,17 @@ def compare_experiments(
         question = replace(question, over_draws=False)
         notes.append("the experiments differ in their uncertain inputs, so their means are tested")
     if len(names) == 1:
-        # One experiment has all the metrics that it names, so its means are known already.
-        so_far = History(ledger, experiments[names[0]], found[names[0]])
-        page = questions[names[0]].answer(so_far, question)
+        # A single experiment's results already have every metric that it names, with their means.
+        history = History(ledger, experiments[names[0]], results_by_name[names[0]])
+        page = questions[names[0]].answer(history, question)
     else:
         page = compared(ledger, labels, records, question, configs[names[0]].output.time)
     report = page.comparison
     title = ", ".join(names)
     assert report is not None
-    notes += [*_notes(shown, report), *of_tables]
-    doubts = run_doubts(shown, is_exact=question.is_deterministic)
-    page = replace(page, warnings=doubts, footnotes=notes)
+    notes += [*_caveats(selected_records, report), *table_notes]
+    warnings = run_doubts(selected_records, is_exact=question.is_deterministic)
+    page = replace(page, warnings=warnings, footnotes=notes)
     if opening:
         console.print(opening, style="dim", markup=False)
     show_findings(in_detail(page), console, title)
@@ -171,9 +198,11 @@ def compare_experiments(
         from quorumlab.tasks.report.page import ReportData, write_report
 
         pictures = render(page.charts(partial(steps_in_parts, ledger)))
-        write_report(ReportData(title, origins, labels_shown, shown, page), pictures, html_file)
+        write_report(
+            ReportData(title, origins, selected_labels, selected_records, page), pictures, html_file
+        )
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
-    return report, {"experiments": about, "notes": notes}
+    return report, {"experiments": metadata, "notes": notes}
 
 
 def _relabelled(records: Sequence[RunRecord], prefix: str) -> Sequence[RunRecord]:
@@ -190,12 +219,21 @@ def expect_one_version(
     across_versions: bool,
     changes: Sequence[str] = (),
 ) -> list[str]:
-    """Return a note if the versions of the model, or of a piece of code in it, differ.
+    """Check that all results come from one version of the model and of its components.
 
-    `runs` are those of each experiment. Different programs are different designs, not versions.
+    Different programs count as different designs, not as different versions.
+
+    Args:
+        origins: Where the results of each experiment come from.
+        runs: The runs of each experiment, keyed by the experiment's name.
+        across_versions: Return a note instead of raising if the versions differ.
+        changes: The files that differ between the versions, to list in the message.
+
+    Returns:
+        A list with one note if the versions differ, and otherwise an empty list.
 
     Raises:
-        UserError: they differ and `across_versions` is not set.
+        UserError: the versions differ and `across_versions` is not set.
     """
     pieces: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for origin in origins:
@@ -228,7 +266,14 @@ def expect_one_version(
 def with_tables(
     ledger: Ledger, names: Sequence[str], metrics: Sequence[str], group: str | None
 ) -> tuple[Sequence[str], list[str]]:
-    """Return the metrics, split into any groups, and notes on those that come from tables."""
+    """Return the metrics to compare, and notes on the metrics that come from recorded tables.
+
+    Args:
+        ledger: The ledger that stores the experiments.
+        names: The names of the experiments.
+        metrics: The requested metrics.
+        group: A column of a recorded table. If given, the metrics are split by its values.
+    """
     if group is None and not any("." in metric or "=" in metric for metric in metrics):
         return metrics, []
     from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
@@ -238,11 +283,16 @@ def with_tables(
     stored = {n for run in runs for n in run.metrics}
     metrics = metrics if group is None else tables.by_group(metrics, group)
     expressions = {metric: parse_expression(metric) for metric in directed(metrics)}
-    series = {metric: each.series if each else metric for metric, each in expressions.items()}
-    return metrics, tables.notes(m for m, own in series.items() if not {m, own} & stored)
+    series = {
+        metric: expression.series if expression else metric
+        for metric, expression in expressions.items()
+    }
+    return metrics, tables.notes(
+        m for m, series_name in series.items() if not {m, series_name} & stored
+    )
 
 
-def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:
+def _caveats(records: Sequence[RunRecord], report: Report) -> list[str]:
     """Return caveats to print below the comparison."""
     notes = []
     horizons = {record.horizon for record in records}

@@ -1,4 +1,4 @@
-"""`compare NEW --against OLD`: each point against the same point of an earlier experiment."""
+"""`compare NEW --against OLD`: compare each point with the same point of an earlier experiment."""
 
 from __future__ import annotations
 
@@ -46,14 +46,29 @@ def compare_against(
     html_file: Path | None = None,
     where: Where | None = None,
 ) -> tuple[Report, dict[str, Any]]:
-    """Print what has changed, and return the report and its metadata. The new settings count.
+    """Print what has changed between two experiments, and return the report and its metadata.
+
+    Options that are not given default to the settings of the new experiment.
+
+    Args:
+        ledger: The ledger that stores the experiments.
+        old: The name of the earlier experiment.
+        new: The name of the later experiment.
+        console: Where to print.
+        metrics: The metrics to compare, each optionally followed by `:higher` or `:lower`.
+        alpha: The significance level.
+        smallest_effect: The smallest relevant differences, in the format of `parse_smallest`.
+        deterministic: The model uses no randomness, so differences are exact.
+        group: A column of a recorded table, to compare within each of its groups.
+        html_file: Where to write an HTML report.
+        where: Use only the points with these values of factors.
 
     Raises:
-        UserError: an experiment or a metric is unknown, or the two have no point in common.
+        UserError: an experiment or a metric is unknown, or the experiments share no point.
     """
     if old == new:
         raise UserError(f"{new} would be compared with itself. Use: compare NEW --against OLD")
-    if name := _exploring(ledger, old, new):
+    if name := _first_exploring_experiment(ledger, old, new):
         raise UserError(
             f"{name} has chosen its own points, so they cannot be paired. For its result: "
             f"quorumlab resume {name}"
@@ -61,19 +76,19 @@ def compare_against(
     experiments = [find_experiment(ledger, name) for name in (old, new)]
     metrics, notes = with_tables(ledger, [old, new], metrics, group)
     results = collect_results(ledger, new, metrics=metrics).within(where or {})
-    own = Question.of(readable_config(experiments[1]))
+    stored_question = Question.of(readable_config(experiments[1]))
     question = replace(
-        own,
-        metrics=own.metrics_for(metrics),
-        alpha=alpha or own.alpha,
-        smallest=parse_smallest(smallest_effect, own.smallest.relative),
-        is_deterministic=deterministic or own.is_deterministic,
+        stored_question,
+        metrics=stored_question.metrics_for(metrics),
+        alpha=alpha or stored_question.alpha,
+        smallest=parse_smallest(smallest_effect, stored_question.smallest.relative),
+        is_deterministic=deterministic or stored_question.is_deterministic,
     )
     changes = changes_since(ledger, old, new, results.records, question, where=where)
-    every = [*changes.before, *results.records]
+    all_records = [*changes.before, *results.records]
     partners = changes.regression.partners
-    expect_named(ledger, every, metrics)
-    expect_known("metric", directed(metrics), metric_names(every))
+    expect_named(ledger, all_records, metrics)
+    expect_known("metric", directed(metrics), metric_names(all_records))
     if not partners:
         raise UserError(
             f"{old} has none of the points of {new}: {some(results.labels)}. To put all points side "
@@ -82,13 +97,13 @@ def compare_against(
     notes += [
         f"{e.name} has not ended, so this may change" for e in experiments if e.state not in ENDED
     ]
-    found = changes.findings
-    doubts = run_doubts(results.records, is_exact=question.is_deterministic)
+    findings = changes.findings
+    warnings = run_doubts(results.records, is_exact=question.is_deterministic)
     if where:
         notes.append(f"This is about the points where {in_words(where)}.")
-    answer = replace(found.answer, notes=(*found.answer.notes, *notes))
-    found = replace(found, answer=answer, warnings=doubts if answer.statements else ())
-    show_findings(found, console, has_heading=True)
+    answer = replace(findings.answer, notes=(*findings.answer.notes, *notes))
+    findings = replace(findings, answer=answer, warnings=warnings if answer.statements else ())
+    show_findings(findings, console, has_heading=True)
     if html_file is not None:
         origins = [
             origin_of(
@@ -99,7 +114,9 @@ def compare_against(
             )
             for e, runs in zip(experiments, (changes.before, results.records), strict=True)
         ]
-        page = ReportData(f"{new} against {old}", origins, results.labels, results.records, found)
+        page = ReportData(
+            f"{new} against {old}", origins, results.labels, results.records, findings
+        )
         write_report(page, {}, html_file)
         console.print(f"report: {html_file}", soft_wrap=True, markup=False)
     rows = tuple(
@@ -113,16 +130,16 @@ def compare_against(
         question.smallest,
         comparisons=tuple(row for row in rows if row.metric not in added),
         left_out=(),
-        warnings=tuple(map(str, doubts)),
+        warnings=tuple(map(str, warnings)),
         of_expressions=tuple(row for row in rows if row.metric in added),
     )
-    about = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
-    return report, about | {"notes": [*changes.regression.notes, *changes.of_units, *notes]}
+    metadata = {"answer": [answer.heading, *answer.texts], "changes": changes.causes}
+    return report, metadata | {"notes": [*changes.regression.notes, *changes.of_units, *notes]}
 
 
 def have_same_points(ledger: Ledger, *names: str) -> bool:
-    """Return whether two experiments share most points of the smaller one."""
-    if _exploring(ledger, *names):
+    """Return whether two experiments share more than half of the smaller experiment's points."""
+    if _first_exploring_experiment(ledger, *names):
         return False
     old, new = (collect_results(ledger, name, with_series=False) for name in names)
     is_design = has_design(*(find_experiment(ledger, name) for name in names))
@@ -130,6 +147,6 @@ def have_same_points(ledger: Ledger, *names: str) -> bool:
     return 2 * len(shared) > min(len(old.labels), len(new.labels))
 
 
-def _exploring(ledger: Ledger, *names: str) -> str | None:
+def _first_exploring_experiment(ledger: Ledger, *names: str) -> str | None:
     configs = {name: readable_config(find_experiment(ledger, name)) for name in names}
     return next((name for name in names if method_of(configs[name]).traits.explores), None)

@@ -1,4 +1,4 @@
-"""Choose what `compare` answers about the experiments that it is given."""
+"""Choose how `compare` compares stored experiments: with one baseline, or point by point."""
 
 from __future__ import annotations
 
@@ -32,46 +32,59 @@ def compare_stored(
     needs_rows: bool = False,
     **asked: Any,
 ) -> tuple[Report, dict[str, Any]]:
-    """Print a comparison, and return its report. `asked` are options of `compare_experiments`.
+    """Print a comparison of stored experiments, and return the report and its metadata.
 
-    Two experiments with the same points are first compared point by point. If the caller
-    `needs_rows`, those have one baseline, unless it asks `against` an experiment.
+    Two experiments with the same points are first compared point by point, and then with one
+    baseline.
+
+    Args:
+        ledger: The ledger that stores the experiments.
+        names: The names of the experiments. If empty, the latest experiment is used.
+        console: Where to print.
+        against: An earlier experiment. If given, only the point-by-point comparison is made.
+        needs_rows: Whether the caller saves the report to a file. Without `against`, the report
+            must then be the comparison with one baseline. If different model versions prevent that
+            comparison, an error is raised instead of returning the point-by-point report.
+        **asked: Options of `compare_experiments`.
 
     Raises:
-        UserError: a name is unknown, or the options do not go together.
+        UserError: a name is unknown, or the options cannot be combined.
     """
-    names = list(dict.fromkeys(experiment_called(ledger, n) for n in names)) or [_latest(ledger)]
-    of_pairs = {key: asked[key] for key in OF_PAIRS if key in asked}
-    others = [flag for key, flag in OF_ONE_BASELINE.items() if asked.get(key)]
+    names = list(dict.fromkeys(experiment_called(ledger, n) for n in names)) or [
+        _latest_experiment(ledger)
+    ]
+    pairwise_options = {key: asked[key] for key in OF_PAIRS if key in asked}
+    baseline_flags = [flag for key, flag in OF_ONE_BASELINE.items() if asked.get(key)]
     if against is not None:
-        if extra := [*others, *names[1:]]:
+        if extra := [*baseline_flags, *names[1:]]:
             raise UserError(
-                f"--against compares each point with its old self. Leave out {extra[0]}"
+                f"--against compares each point with the same point of the old experiment. Leave out {extra[0]}"
             )
         return compare_against(
-            ledger, experiment_called(ledger, against), names[0], console, **of_pairs
+            ledger, experiment_called(ledger, against), names[0], console, **pairwise_options
         )
     if len(names) != 2 or asked.get("baseline") or not have_same_points(ledger, *names):
         return compare_experiments(ledger, names, console, **asked)
     old, new = names
-    paired = compare_against(ledger, old, new, console, **of_pairs | {"html_file": None})
+    paired = compare_against(ledger, old, new, console, **pairwise_options | {"html_file": None})
     command = f"quorumlab compare {new} --against {old}"
     opening = (
-        f"\nThe rest, and any file, puts all points side by side. For the above alone: {command}\n"
+        f"\nThe output below, and any file that you save, puts all points side by side. "
+        f"For only the comparison above: {command}\n"
     )
     try:
         return compare_experiments(ledger, names, console, opening=opening, **asked)
     except UserError as error:
         if error.code != OTHER_VERSION:
             raise
-        if needs_rows or others or asked.get("html_file"):
+        if needs_rows or baseline_flags or asked.get("html_file"):
             raise UserError(
                 error, advice=f"To save the changes above: {command} --csv FILE"
             ) from error
     return paired
 
 
-def _latest(ledger: Ledger) -> str:
+def _latest_experiment(ledger: Ledger) -> str:
     if not (experiments := ledger.experiments()):
         raise UserError("this workspace has no experiment yet. Start one with quorumlab run")
     return experiments[0].name

@@ -51,19 +51,35 @@ def compare_table(
 ) -> tuple[Report, dict[str, Any]]:
     """Print the comparison of a table's points, and return the report and its metadata.
 
-    `baseline` is the comma-separated values of one point.
+    Args:
+        sources: Files, a folder, or `mlflow:NAME`.
+        workspace: The workspace folder, which is used for an `mlflow:` source.
+        console: Where to print.
+        request: The columns that identify points, seeds, runs and steps.
+        sheet: The sheet to read from a workbook.
+        baseline: The point with which the others are compared, as comma-separated values.
+        metrics: The metrics to compare, each optionally followed by `:higher` or `:lower`.
+        alpha: The significance level.
+        smallest_effect: The smallest relevant differences, in the format of `parse_smallest`.
+        deterministic: The program uses no randomness, so differences are exact.
+        percentiles: Percentiles across runs to report as well.
+        tradeoff: Two metrics, for which the cost per unit of effect is reported.
+        html_file: Where to write an HTML report.
+        where: Use only the points with these values of factors.
 
     Raises:
         UserError: the table cannot be read, or has no such column or point.
     """
     options = {"--sheet": [sheet], "--metric": metrics}
-    given = (word for flag, values in options.items() for v in values if v for word in (flag, v))
-    command = ("quorumlab", "compare", *sources, *given)
-    asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
-    request = replace(request, metrics=tuple(directed(asked)), command=command)
+    option_arguments = (
+        word for flag, values in options.items() for v in values if v for word in (flag, v)
+    )
+    command = ("quorumlab", "compare", *sources, *option_arguments)
+    requested_metrics = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
+    request = replace(request, metrics=tuple(directed(requested_metrics)), command=command)
     keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
-    table = _within(table, where) if where else table
+    table = _filter_runs(table, where) if where else table
     source = f"{sources[0]} and {len(sources) - 1} more" if len(sources) > 1 else sources[0]
     with_commas = {label.replace(".", ","): label for label in table.labels}
     with_commas |= {
@@ -86,7 +102,7 @@ def compare_table(
     )
     report = compare(table.runs, table.labels, question)
     warnings = list(table.warnings)
-    if any(ONLY_IF_EXACT in each.cautions for each in report.comparisons):
+    if any(ONLY_IF_EXACT in comparison.cautions for comparison in report.comparisons):
         warnings.append(f"{ONLY_IF_EXACT.text}. If it has none, pass --deterministic")
     report = replace(report, warnings=tuple(warnings))
     if not named(SEEDS, table.seeds):
@@ -97,17 +113,19 @@ def compare_table(
         notes.append(f"{reason}, points are compared as independent samples")
     for note in notes:
         console.print(for_terminal(note))
-    doubts = [Doubt("table", text) for text in report.warnings]
-    found = replace(findings_of_points(table.labels, table.runs, report), warnings=doubts)
-    found = of_slice(found, where or {})
-    show_findings(in_detail(found), console, source)
+    table_warnings = [Doubt("table", text) for text in report.warnings]
+    findings = replace(
+        findings_of_points(table.labels, table.runs, report), warnings=table_warnings
+    )
+    findings = of_slice(findings, where or {})
+    show_findings(in_detail(findings), console, source)
     if html_file is not None:
-        _write_page(source, table, found, notes, html_file)
+        _write_page(source, table, findings, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
     return report, {"source": source, "notes": notes + warnings}
 
 
-def _within(table: TableResults, where: Where) -> TableResults:
+def _filter_runs(table: TableResults, where: Where) -> TableResults:
     try:
         return replace(table, runs=list(records_where(table.runs, where)))
     except ConfigurationError as error:
@@ -119,17 +137,17 @@ def _within(table: TableResults, where: Where) -> TableResults:
 
 
 def _write_page(
-    source: str, table: TableResults, found: Findings, notes: Sequence[str], file: Path
+    source: str, table: TableResults, findings: Findings, notes: Sequence[str], file: Path
 ) -> None:
     from quorumlab.tasks.report.page import ReportData, write_report
 
     try:
         from quorumlab.sim_core.findings.charts.gallery import render
 
-        pictures = render(found.charts(lambda _: ()))
+        pictures = render(findings.charts(lambda _: ()))
     except ModuleNotFoundError:
         missing = "Charts need more packages: pip install 'quorumlab[all]'"
-        found = replace(found, footnotes=[missing])
+        findings = replace(findings, footnotes=[missing])
         pictures = {}
-    subject = ReportData(Path(source).name, [], table.labels, table.runs, found, reading=notes)
+    subject = ReportData(Path(source).name, [], table.labels, table.runs, findings, reading=notes)
     write_report(subject, pictures, file)

@@ -41,7 +41,14 @@ def list_datasets(folder: Path | None, console: Console) -> None:
 
 
 def fetch(name: str, to: Path | None, source: str | None, console: Console) -> None:
-    """Download the missing files of a data set from its pinned commit, and check them."""
+    """Download the missing files of a data set from its pinned commit, and check them.
+
+    Args:
+        name: The name of the data set.
+        to: The data folder. Defaults to `QUORUMLAB_DATA` or `./data`.
+        source: The URL of a mirror. Defaults to GitHub.
+        console: Where to print.
+    """
     expect_known("data set", [name], list(DATASETS))
     dataset = DATASETS[name]
     root = data_folder(to)
@@ -74,8 +81,8 @@ def file_states(dataset: Dataset, root: Path) -> dict[str, str]:
     states = {}
     for path, sha256 in dataset.files.items():
         try:
-            found = cached_sha256(root / dataset.folder / path)
-            states[path] = "fine" if found == sha256 else "damaged"
+            actual_sha256 = cached_sha256(root / dataset.folder / path)
+            states[path] = "fine" if actual_sha256 == sha256 else "damaged"
         except FileNotFoundError:
             states[path] = "missing"
         except OSError:
@@ -85,6 +92,12 @@ def file_states(dataset: Dataset, root: Path) -> dict[str, str]:
 
 def fetch_dataset(dataset: Dataset, root: Path, source: str, console: Console) -> None:
     """Download missing or damaged files. Only files with the right checksum are kept.
+
+    Args:
+        dataset: The data set to download.
+        root: The data folder. The files go into the data set's subfolder.
+        source: The base URL, to which the repository, the commit and the path are appended.
+        console: Where to print.
 
     Raises:
         ServiceUnavailable: the server does not answer.

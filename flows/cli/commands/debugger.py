@@ -1,6 +1,7 @@
-"""Execute the script of a run, and open the debugger where it fails: `python debugger.py SCRIPT`.
+"""Execute the script of a run, and open the debugger if the run fails.
 
-It runs in the model's Python, and needs only the standard library.
+Usage: `python debugger.py SCRIPT`. This file runs in the model's Python interpreter, and needs only
+the standard library.
 """
 
 from __future__ import annotations
@@ -15,14 +16,14 @@ from typing import Any
 
 
 def main(script: str) -> int:
-    """Return 0 if the run ends without an error."""
+    """Run the script. Return the exit code, which is 0 if the run ends without an exception."""
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]  # our modules must not hide the user's
-    names: dict[str, Any] = {"__name__": "run"}
-    exec(compile(Path(script).read_bytes(), script, "exec"), names)  # noqa: S102
-    names["capturing"] = contextlib.nullcontext  # it would hide the prompt
+    namespace: dict[str, Any] = {"__name__": "run"}
+    exec(compile(Path(script).read_bytes(), script, "exec"), namespace)  # noqa: S102
+    namespace["capturing"] = contextlib.nullcontext  # captured output would hide pdb's prompt
     try:
-        names["main"]()
+        namespace["main"]()
     except bdb.BdbQuit:
         return 1
     except BaseException as error:  # noqa: BLE001 - Ctrl-C shows where a run hangs

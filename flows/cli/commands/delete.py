@@ -46,13 +46,18 @@ def delete_named(
     dry_run: bool = False,
     ask: Callable[[str], bool] | None = None,
 ) -> None:
-    """Delete an experiment: its files, its rows, its checkpoints, its MLflow runs.
+    """Delete an experiment with its files, ledger rows, checkpoints and MLflow runs.
 
-    Runs shared with another experiment are kept, and so are files that the user has added or edited.
-    A process that is running the experiment loses its claims.
-    The command can be repeated after an interruption.
+    Runs shared with another experiment are kept, and so are files that the user has added or
+    edited. A process that is running the experiment loses its claims. The command can be repeated
+    after an interruption.
 
-    `ask`, if given, asks the user for confirmation.
+    Args:
+        folder: The workspace folder.
+        name: The name of the experiment.
+        console: Where to print.
+        dry_run: Only list what would be deleted.
+        ask: Takes a question, and returns whether the user confirms. If None, nothing is asked.
 
     Raises:
         UserError: there is no such experiment.
@@ -64,13 +69,13 @@ def delete_named(
         if place.name != name or name in (".", ".."):
             raise UserError(f"{name!r} is not an experiment name; quorumlab status lists them")
         experiment = ledger.experiment(name)
-        # An interrupted deletion leaves the folder, and a cancelled job its own.
+        # An interrupted deletion or a cancelled job can leave a folder without a ledger row.
         if experiment is None and not (_is_left_over(ledger, place) or jobs_of(folder, name)):
             find_experiment(ledger, name)
-        console.print(removals_table(_parts(ledger, name, place), "to delete"))
+        console.print(removals_table(_planned_removals(ledger, name, place), "to delete"))
         if is_at_work(ledger.engine, name):
             console.print(f"[yellow]{name} is still running:[/] deleting it stops it")
-        kept = _what_stays(place)
+        kept = _describe_kept_files(place)
         if kept and (dry_run or ask is not None):
             console.print(for_terminal(f"to keep {kept}"), soft_wrap=True)
         if dry_run:
@@ -87,12 +92,15 @@ def delete_named(
 
 
 def _is_left_over(ledger: Ledger, place: Path) -> bool:
-    """Return whether a folder is no experiment's. On a disk that ignores case, `sir` may be `SIR`'s."""
-    others = (place.with_name(each.name) for each in ledger.experiments())
-    return place.is_dir() and not any(each.exists() and each.samefile(place) for each in others)
+    """Return whether a folder exists and belongs to no experiment.
+
+    On a case-insensitive file system, `sir` may be the folder of the experiment `SIR`.
+    """
+    others = (place.with_name(other.name) for other in ledger.experiments())
+    return place.is_dir() and not any(other.exists() and other.samefile(place) for other in others)
 
 
-def _what_stays(place: Path) -> str | None:
+def _describe_kept_files(place: Path) -> str | None:
     if place.is_symlink():
         return (
             f"in {os.path.realpath(place)}: all files, as the experiment's folder is a link to it"
@@ -101,18 +109,18 @@ def _what_stays(place: Path) -> str | None:
     return f"in {place}, as you added or edited them: {listed(names)}" if names else None
 
 
-def _parts(ledger: Ledger, name: str, place: Path) -> list[Removal]:
-    held = footprint(ledger, name)
+def _planned_removals(ledger: Ledger, name: str, place: Path) -> list[Removal]:
+    stored = footprint(ledger, name)
     files = ResultFolder(place).own_files()
-    found = [
-        Removal("runs", held.runs, 0),
-        Removal("rows of these runs", held.rows, 0),
-        Removal("checkpoints of these runs", held.checkpoints, held.checkpoint_bytes),
+    removals = [
+        Removal("runs", stored.runs, 0),
+        Removal("rows of these runs", stored.rows, 0),
+        Removal("checkpoints of these runs", stored.checkpoints, stored.checkpoint_bytes),
         Removal(f"files in experiments/{name}", len(files), sum(p.stat().st_size for p in files)),
-        Removal("MLflow runs", held.mlflow_runs + (held.mlflow_runs > 0), 0),
-        Removal("runs kept because another experiment uses them", held.shared, 0),
+        Removal("MLflow runs", stored.mlflow_runs + (stored.mlflow_runs > 0), 0),
+        Removal("runs kept because another experiment uses them", stored.shared, 0),
     ]
-    return [removal for removal in found if removal.n]
+    return [removal for removal in removals if removal.n]
 
 
 def delete_parts(
@@ -124,9 +132,18 @@ def delete_parts(
     *,
     is_for_good: bool = False,
 ) -> None:
-    """Delete all parts of an experiment. The ledger's rows go last, so that the command can be repeated.
+    """Delete all parts of an experiment.
 
-    With `is_for_good`, the workspace's own MLflow does not even keep the runs among its deleted ones.
+    The ledger's rows are deleted last, so that an interrupted deletion can be repeated.
+
+    Args:
+        workspace: The workspace of the experiment.
+        ledger: The ledger of that workspace.
+        name: The name of the experiment.
+        experiment: The experiment's ledger row, or None if only a folder or a job is left.
+        console: Where to print notes and warnings.
+        is_for_good: Delete the runs permanently from the workspace's local MLflow, instead of
+            marking them as deleted.
     """
     revoke_claims(ledger, name)
     if experiment is not None:
@@ -176,4 +193,6 @@ def _delete_from_mlflow(
             console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")
         else:
             if n_left:
-                console.print(f"MLflow runs of this name kept, as another workspace's: {n_left:,}")
+                console.print(
+                    f"MLflow runs of this name kept, because they belong to another workspace: {n_left:,}"
+                )

@@ -1,4 +1,4 @@
-"""The command `doctor`: try everything that experiments need, and say what to fix."""
+"""The command `doctor`: try every component that experiments need, and suggest fixes."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ def check_libraries() -> CheckResult:
 
 
 def check_work() -> Iterator[CheckResult]:
-    """Use each component once."""
+    """Try each component once: a Prefect server, plotting and a Ray worker."""
     trials: dict[str, tuple[Callable[[], object], str]] = {
         "Prefect server": (
             ask_own_server,
@@ -127,14 +127,14 @@ def check_work() -> Iterator[CheckResult]:
         "plots": (draw, "Set output.plots=false to run without plots"),
         "Ray worker": (ask_ray, "Check RAY_* variables, or set executor=processes"),
     }
-    for what, (work, advice) in trials.items():
+    for component, (work, advice) in trials.items():
         try:
             work()
         except Exception as error:  # noqa: BLE001 - an experiment would fail in the same way
             reason = str(error.__cause__ or error) or type(error).__name__
-            yield CheckResult(what, "problem", shortened(reason, 300), advice)
+            yield CheckResult(component, "problem", shortened(reason, 300), advice)
         else:
-            yield CheckResult(what, "ok", "works")
+            yield CheckResult(component, "ok", "works")
 
 
 def ask_own_server() -> None:
@@ -167,7 +167,7 @@ def ask_ray() -> None:
 
 
 def check_shared_ray(folder: Path) -> Iterator[CheckResult]:
-    """Start a worker in the Ray of `up`, if the workspace has one."""
+    """Start a worker in the Ray cluster of `quorumlab up`, if the workspace has such a cluster."""
     from quorumlab.tasks.execution.ray_start import link_to_shared
 
     try:
@@ -191,36 +191,36 @@ def unmet(requirements: Sequence[str]) -> list[str]:
     >>> unmet(["numpy>=1", "no-such-library>=2"])
     ['no-such-library is missing (>=2)']
     """
-    wrong = []
-    for wanted in map(Requirement, requirements):
-        if wanted.marker is not None and not wanted.marker.evaluate({"extra": "all"}):
+    problems = []
+    for requirement in map(Requirement, requirements):
+        if requirement.marker is not None and not requirement.marker.evaluate({"extra": "all"}):
             continue
         try:
-            found = version(wanted.name)
+            installed = version(requirement.name)
         except PackageNotFoundError:
-            wrong.append(f"{wanted.name} is missing ({wanted.specifier})")
+            problems.append(f"{requirement.name} is missing ({requirement.specifier})")
         else:
-            if not wanted.specifier.contains(found, prereleases=True):
-                wrong.append(f"{wanted.name} {found} ({wanted.specifier})")
-    return wrong
+            if not requirement.specifier.contains(installed, prereleases=True):
+                problems.append(f"{requirement.name} {installed} ({requirement.specifier})")
+    return problems
 
 
 def check_plugins() -> Iterator[CheckResult]:
-    """Import all plug-ins. A broken one concerns only the experiments that name it."""
+    """Import all plug-ins. A broken plug-in is only a warning, as experiments may not use it."""
     for group, kind in [(name, kind) for name in ENTRY_POINTS for kind in offers(name)]:
-        what = f"plug-in {group}={kind}"
+        title = f"plug-in {group}={kind}"
         try:
             load(group, kind)
-            yield CheckResult(what, "ok", offers(group)[kind][0].value)
+            yield CheckResult(title, "ok", offers(group)[kind][0].value)
         except ConfigurationError as error:
-            yield CheckResult(what, "warn", str(error))
+            yield CheckResult(title, "warn", str(error))
 
 
 def check_machine(folder: Path) -> Iterator[CheckResult]:
     """Check free memory, and the disk of a workspace."""
     memory = psutil.virtual_memory().available
     advice = "Set profile=edge, which needs 0.3 GB"
-    yield _room("memory", memory, 3 * GIGABYTE // 10, advice)
+    yield _check_free_space("memory", memory, 3 * GIGABYTE // 10, advice)
     place = next(path for path in (folder, *folder.parents) if os.access(path, os.F_OK))
     try:
         open_workspace(place)
@@ -228,17 +228,22 @@ def check_machine(folder: Path) -> Iterator[CheckResult]:
         yield CheckResult("disk", "problem", str(error))
     else:
         advice = "Free space with quorumlab clean, or choose another workspace"
-        yield _room("disk", shutil.disk_usage(place).free, GIGABYTE // 10, advice)
+        yield _check_free_space("disk", shutil.disk_usage(place).free, GIGABYTE // 10, advice)
 
 
-def _room(what: str, free: int, needed: int, advice: str) -> CheckResult:
+def _check_free_space(title: str, free: int, needed: int, advice: str) -> CheckResult:
     state: State = "ok" if free >= 2 * GIGABYTE else "warn" if free >= needed else "problem"
-    found = f"{free / GIGABYTE:.1f} GB free"
-    return CheckResult(what, state, found, "" if state == "ok" else advice)
+    description = f"{free / GIGABYTE:.1f} GB free"
+    return CheckResult(title, state, description, "" if state == "ok" else advice)
 
 
 def check_server(variable: str, *, is_needed: bool) -> CheckResult:
-    """Check the server that an environment variable names."""
+    """Check the server whose address is in an environment variable.
+
+    Args:
+        variable: The name of the environment variable.
+        is_needed: Whether an unreachable server is reported as a problem, and not as a warning.
+    """
     address = os.environ.get(variable, "")
     if not address:
         return CheckResult(variable, "ok", "no server set; using the workspace")
@@ -283,8 +288,8 @@ def _check_tables(
         yield CheckResult("ledger", "problem", "; ".join(broken), advice)
     else:
         log = f"write-ahead log {size.log / MEGABYTE:,.1f} MB"
-        found = f"{place}, {size.database / MEGABYTE:,.1f} MB, {log}"
-        yield CheckResult("ledger", "ok", found)
+        description = f"{place}, {size.database / MEGABYTE:,.1f} MB, {log}"
+        yield CheckResult("ledger", "ok", description)
     if is_old:
         advice = "The next command upgrades them, for example quorumlab status"
         yield CheckResult("ledger tables", "warn", "written by an earlier release", advice)

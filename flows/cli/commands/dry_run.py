@@ -1,4 +1,4 @@
-"""`quorumlab run --dry-run`: try a few runs, and show the plan and what it will cost."""
+"""`quorumlab run --dry-run`: try a few runs, and show the plan and its estimated cost."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from quorumlab.tasks.disk_space import free_bytes, note_on_tables, without_resul
 
 DESCRIBED_POINTS = 4
 NOTABLE_MB = 200
-"""If the results take more memory, the estimate says how much."""
+"""If the results need more memory than this, the estimate lists that amount separately."""
 
 
 @accepting_snapshot()
@@ -46,18 +46,21 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         UserError: a point, a data file, the workspace or the name cannot be used.
         RunFailed: a run failed.
     """
-    for_slurm = config if config.executor.submits_job else None
-    if for_slurm is not None:
+    slurm_config = config if config.executor.submits_job else None
+    if slurm_config is not None:
         config = config.model_copy(update={"executor": ExecutorConfig(kind="processes")})
-    named = prepare(config, points)
-    config = named.config
-    plan = named.plan
-    job = None if for_slurm is None else command_for(for_slurm, plan)
+    prepared = prepare(config, points)
+    config = prepared.config
+    plan = prepared.plan
+    job = None if slurm_config is None else command_for(slurm_config, plan)
     if plan.n_in_all is not None:  # the runs of later rounds are not known yet
         draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
         plan = planner_of(config).plan(Round(points, draws=draws))
-    missing = _without_result(config, plan)
-    runs = {own.point: own for own in missing.by_point or [plan.runs.by_point[0][:1]]}
+    missing = _missing_runs(config, plan)
+    runs = {
+        point_runs.point: point_runs
+        for point_runs in missing.by_point or [plan.runs.by_point[0][:1]]
+    }
     say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
         tables = note_on_tables(config, missing)
@@ -71,7 +74,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
             *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
-            *_shortages(totals, config),
+            *_shortage_warnings(totals, config),
         ]
     for line in lines:
         console.print(f"{line.title:<12} {line!s}", soft_wrap=True, markup=False)
@@ -81,7 +84,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         )
 
 
-def _without_result(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
+def _missing_runs(config: ExperimentConfig, plan: Plan) -> PlannedRuns:
     """Return the runs that no experiment in the workspace has finished."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return plan.runs
@@ -99,8 +102,8 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
         f"{n_points} in {len(parts)} parts" if parts[1:] else f"{n_points}: {listed(plan.labels)}",
     )
     for part in parts:
-        own = [point.label for point in plan.points if part in point.parts]
-        yield Note("part", f"{part} has {len(own):,}: {listed(own)}")
+        labels = [point.label for point in plan.points if part in point.parts]
+        yield Note("part", f"{part} has {len(labels):,}: {listed(labels)}")
     yield from narrator_of(config).plan_notes(n_runs)
     yield from (Note("table", text) for text in config.readings)
     for key, factor in config.uncertainty.factors.items():
@@ -116,7 +119,7 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
 def _model_lines(
     config: ExperimentConfig, plan: Plan, trials: Mapping[int, TriedRun]
 ) -> list[Note]:
-    """Return what the model says about the first point, and what it adds for a few others."""
+    """Return the model's notes on the first point, and any further notes on a few other points."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     configs = plan.examples
     model = load_model(configs[first].model)
@@ -131,11 +134,11 @@ def _trial_lines(plan: Plan, trials: Mapping[int, TriedRun]) -> Iterator[Note]:
     point = max(trials, key=lambda point: trials[point].seconds)
     longest = trials[point]
     shortest = min(trial.seconds for trial in trials.values())
-    text = _duration(longest.seconds)
+    text = _format_duration(longest.seconds)
     if not longest.segments:
-        text = f"over {text}; the trial was stopped then"
+        text = f"over {text}; the trial was stopped at that point"
     elif longest.seconds > 2 * shortest:
-        text = f"{_duration(shortest)} to {text} ({plan.labels[point]})"
+        text = f"{_format_duration(shortest)} to {text} ({plan.labels[point]})"
     if any(trial.share < 1 for trial in trials.values()):
         text += ", judging by the first steps"
     if len(trials) < len(plan.labels):
@@ -155,54 +158,52 @@ def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
     cost = totals.cost
     workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
     yield Note(
-        "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
+        "time", f"{about} {_format_duration(cost.seconds)} with {workers}, from start-up to results"
     )
-    memory = (
-        f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together"
-    )
+    memory = f"{about} {_format_number(cost.memory_mb)} MB resident at the peak, in all processes together"
     if totals.results_mb > NOTABLE_MB:
-        memory += f"; {_rounded(totals.results_mb)} MB of it for the results, in this command's own"
+        memory += (
+            f"; {_format_number(totals.results_mb)} MB of it for the results, in the main process"
+        )
     yield Note("memory", memory)
     yield Note(
         "disk",
-        f"{about} {_rounded(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
+        f"{about} {_format_number(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
     )
 
 
-def _shortages(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
+def _shortage_warnings(totals: Totals, config: ExperimentConfig) -> Iterator[Note]:
     """Warn if this machine lacks the memory for the results, or the disk space."""
     advice = "Run fewer replicates or points"
     memory_mb = usable_memory_mb()
     if totals.results_mb > memory_mb:
-        text = f"this machine has only {_rounded(memory_mb)} MB of memory. {advice}"
+        text = f"this machine has only {_format_number(memory_mb)} MB of memory. {advice}"
         yield Note("note", text, is_warning=True)
     free_mb = free_bytes(config) / 1e6
     if totals.cost.disk_mb > free_mb:
-        text = (
-            f"the disk has only {_rounded(free_mb)} MB free. {advice}, or choose another workspace"
-        )
+        text = f"the disk has only {_format_number(free_mb)} MB free. {advice}, or choose another workspace"
         yield Note("note", text, is_warning=True)
 
 
-def _duration(seconds: float) -> str:
-    """Return a time in a fitting unit.
+def _format_duration(seconds: float) -> str:
+    """Format a duration in seconds, minutes or hours.
 
-    >>> _duration(0.00123), _duration(1234), _duration(123456)
+    >>> _format_duration(0.00123), _format_duration(1234), _format_duration(123456)
     ('0.0012 s', '21 minutes', '34 hours')
     """
     if seconds < 120:
-        return f"{_rounded(seconds)} s"
+        return f"{_format_number(seconds)} s"
     return (
-        f"{_rounded(seconds / 60)} minutes"
+        f"{_format_number(seconds / 60)} minutes"
         if seconds < 7200
-        else f"{_rounded(seconds / 3600)} hours"
+        else f"{_format_number(seconds / 3600)} hours"
     )
 
 
-def _rounded(value: float) -> str:
-    """Return a number with two significant digits.
+def _format_number(value: float) -> str:
+    """Format a number with two significant digits.
 
-    >>> _rounded(1234.5), _rounded(0.456)
+    >>> _format_number(1234.5), _format_number(0.456)
     ('1,200', '0.46')
     """
     rounded = float(f"{value:.2g}")

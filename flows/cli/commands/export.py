@@ -1,4 +1,4 @@
-"""The command `export`: an experiment as Parquet tables and JSON, with the SHA-256 of each file."""
+"""The command `export`: write an experiment as Parquet and JSON, with each file's SHA-256."""
 
 from __future__ import annotations
 
@@ -53,7 +53,13 @@ COPIED = (
 
 
 def export_experiment(folder: Path, name: str, target: Path, console: Console) -> None:
-    """Write an experiment to a new or empty folder, where it appears once it is complete.
+    """Write an experiment to a new or empty folder. The files appear only when all are complete.
+
+    Args:
+        folder: The workspace folder.
+        name: The name of the experiment.
+        target: The folder to write to.
+        console: Where to print.
 
     Raises:
         UserError: there is no such experiment, or the folder is not empty.
@@ -98,11 +104,13 @@ def _write_files(
         if (place.experiment(name) / file).is_file():
             shutil.copyfile(place.experiment(name) / file, target / file)
     kinds = OwnEntries.of(stored_model(config.model)).entries
-    kept = RunFiles(place.folder)
-    for run in (each for each in runs if each.has_result):
-        for own in kept.stored(run.run_key, run.horizon, run.attempt):
-            if not (descriptions(run.details) and own.name.startswith(f"{TABLES}/")):
-                write_whole(target / "run_files" / run.run_key / own.name, own.read_bytes())
+    run_files = RunFiles(place.folder)
+    for run in (row for row in runs if row.has_result):
+        for stored_file in run_files.stored(run.run_key, run.horizon, run.attempt):
+            if not (descriptions(run.details) and stored_file.name.startswith(f"{TABLES}/")):
+                write_whole(
+                    target / "run_files" / run.run_key / stored_file.name, stored_file.read_bytes()
+                )
     tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
     for kind in track(tables, "ledger", console=console, transient=True):
         path = target / "ledger" / f"{kind}.parquet"
@@ -113,7 +121,7 @@ def _write_files(
 def _write_table(
     ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path, *, split_digests: bool
 ) -> None:
-    """Write the rows of all runs up to the experiment's horizon, with run keys in place of numbers."""
+    """Write all runs' rows up to the experiment's horizon, with run keys instead of numeric IDs."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
@@ -129,7 +137,7 @@ def _write_table(
 
     with pq.ParquetWriter(path, batch_of([]).schema, compression="zstd") as writer:
         for run in runs:
-            is_one_call = run.steps == run.steps_done == 1  # it may have long series
+            is_one_call = run.steps == run.steps_done == 1  # a single call may record long series
             end = math.inf if is_one_call else run.steps_done
             for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
                 within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]

@@ -1,4 +1,4 @@
-"""Apply the keys of `quorumlab resume` to a stored experiment."""
+"""Apply the `KEY=VALUE` overrides of `quorumlab resume` to a stored experiment."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ INSTEAD = "Use quorumlab run with another experiment.name"
 
 
 def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
-    """Return the values of `KEY=VALUE` words by their keys.
+    """Parse `KEY=VALUE` arguments into a dictionary.
 
     Raises:
         ConfigurationError: a key would change the stored runs, or a value cannot be read.
@@ -34,28 +34,30 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
     >>> read_keys(["experiment.replicates=20", "executor=inline"])
     {'experiment.replicates': 20, 'executor': 'inline'}
     """
-    for word in overrides:
-        key, has_value, _ = word.lstrip("+").partition("=")
+    for argument in overrides:
+        key, has_value, _ = argument.lstrip("+").partition("=")
         if not (has_value and ACCEPTED.fullmatch(key)):
             raise ConfigurationError(
-                f"{shown(word)}: resume takes only KEY=VALUE for experiment.replicates, "
+                f"{shown(argument)}: resume takes only KEY=VALUE for experiment.replicates, "
                 f"experiment.seeds, experiment.until, {STEPS}, calibrate.runs, executor, orchestrator "
                 "and limits. For other settings, use quorumlab run"
             )
     refuse_hostile(overrides)
     with explained(overrides):
         parsed = OverridesParser.create().parse_overrides(
-            [quote_expressions(quote_options(word)) for word in overrides]
+            [quote_expressions(quote_options(argument)) for argument in overrides]
         )
-    if sweep := next((each for each in parsed if each.is_sweep_override()), None):
+    if sweep := next((override for override in parsed if override.is_sweep_override()), None):
         raise ConfigurationError(f"{shown(sweep.input_line)}: resume takes one value for each key")
-    return {each.key_or_group: each.value() for each in parsed}
+    return {override.key_or_group: override.value() for override in parsed}
 
 
 def extended(
     config: ExperimentConfig, points: Sequence[Point], keys: dict[str, Any]
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Return a stored experiment with what `read_keys` has returned.
+    """Return a stored experiment's settings and points with the overrides `keys` applied.
+
+    `keys` is the result of `read_keys`.
 
     Raises:
         ConfigurationError: a value is invalid, or would not extend the experiment.
@@ -65,7 +67,7 @@ def extended(
         del values["experiment"]["replicates"]  # the schema counts the seeds
     keeps_old = continuation_of(config).starts_over_when_extended
     for key, value in {"experiment.keep_old": keeps_old, **keys}.items():
-        _set(values, key, value)
+        _set_dotted_key(values, key, value)
     grown = config.with_settings(values)
     before = config.experiment
     after = grown.experiment
@@ -80,12 +82,12 @@ def extended(
     return grown, [_with_steps(config, point, grown.simulation.steps) for point in points]
 
 
-def _set(values: dict[str, Any], key: str, value: Any) -> None:
+def _set_dotted_key(values: dict[str, Any], key: str, value: Any) -> None:
     *sections, name = key.split(".")
     for section in sections:
         values[section] = values.get(section) or {}
         values = values[section]
-    if not sections:  # a choice, such as executor=inline, brings its defaults
+    if not sections:  # a choice such as executor=inline resets the section to its defaults
         value = value if isinstance(value, dict) else {"kind": value}
     values[name] = value
 
@@ -94,14 +96,14 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
     """Return a point of a stored experiment with a longer horizon."""
     name = config.experiment.name
     values = config.model_dump(mode="json") | point.settings
-    had = values["simulation"]["steps"]
-    if had != config.simulation.steps:
+    old_steps = values["simulation"]["steps"]
+    if old_steps != config.simulation.steps:
         raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")
-    if steps < had:
-        raise ConfigurationError(f"{name} has {had} steps already. Give the new total")
-    if values.get("extendable") is False and steps > had:
+    if steps < old_steps:
+        raise ConfigurationError(f"{name} has {old_steps} steps already. Give the new total")
+    if values.get("extendable") is False and steps > old_steps:
         raise ConfigurationError(
-            f"the runs of {name} cannot get more steps: its model has none, takes their number, "
+            f"the runs of {name} cannot get more steps: its model has no steps, takes their number as an input, "
             f"or ignores its seed. {INSTEAD}"
         )
     if "simulation" not in point.settings:

@@ -45,7 +45,7 @@ class Example(NamedTuple):
     """The suggested folder, and the model's name if no folder is given."""
     program: str
     files: dict[str, str]
-    """The template of each source file or data file."""
+    """Maps the path of each source file or data file to the name of its template."""
     question: str
     points: dict[str, str]
     sweep: str
@@ -79,19 +79,27 @@ def init_project(
     python: Path | None = None,
     example: str | None = None,
 ) -> None:
-    """Write the files that a project lacks, and say what to do next. Nothing is overwritten.
+    """Write the files that a project lacks, and print the next steps. Nothing is overwritten.
+
+    Args:
+        folder: The project folder. It is created if necessary.
+        console: Where to print.
+        model: The user's model, as for `--model`. If None, an example is written.
+        python: The Python interpreter or environment of the user's model.
+        example: A key of `EXAMPLES`. Defaults to "fishery", and cannot be combined with `model`.
 
     Raises:
-        UserError: the example is unknown, the model cannot be loaded, or the folder cannot be written.
+        UserError: the example is unknown, the model cannot be loaded, or the folder cannot be
+            written.
     """
     if python is not None and model is None:
-        raise UserError("--python belongs to a model of your own. Add --model FILE.py:NAME")
+        raise UserError("--python applies only to your own model. Add --model FILE.py:NAME")
     if model is None:
-        files, advice = _example(folder, "fishery" if example is None else example)
+        files, advice = _example_files(folder, "fishery" if example is None else example)
     elif example is None:
-        files, advice = _own(folder, model, python)
+        files, advice = _user_model_files(folder, model, python)
     else:
-        raise UserError("an example brings its own model. Leave out --example or --model")
+        raise UserError("an example already includes a model. Leave out --example or --model")
     for name, text in (files | {".gitignore": "workspace/\n__pycache__/\n"}).items():
         file = folder / name
         if os.path.lexists(file):
@@ -110,8 +118,8 @@ def init_project(
     console.out("\n  ".join(["\nNext:", *enter, *advice, "quorumlab up"]), highlight=False)
 
 
-def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
-    """Return an example's files by name, and the next steps."""
+def _example_files(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
+    """Return the contents of an example's files, keyed by path, and the next steps to print."""
     expect_known("example", [kind], list(EXAMPLES), "--example")
     example = EXAMPLES[kind]
     code = folder / "model.py"
@@ -134,13 +142,13 @@ def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
             points=example.points,
             sweep=example.sweep,
         ),
-        **_defaults(folder, name),
+        **_default_model_files(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [f"quorumlab run +study={study}"]
 
 
-def _defaults(folder: Path, model: str) -> dict[str, str]:
-    """Return the files that make a new project's model its default. A project with settings gets none."""
+def _default_model_files(folder: Path, model: str) -> dict[str, str]:
+    """Return the files that make a model the default, unless the project has config files."""
     if any(folder.glob("conf/**/*.yaml")):
         return {}
     return {
@@ -155,25 +163,27 @@ def _study_name(folder: Path, model: str) -> str:
     return model if is_taken else STUDY
 
 
-def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str], list[str]]:
-    """Return the files for a user's model by name, and the next steps."""
+def _user_model_files(
+    folder: Path, model: str, python: Path | None
+) -> tuple[dict[str, str], list[str]]:
+    """Return the project files for a user's model, keyed by path, and the next steps to print."""
     parts = parts_of(model)
     is_in_folder = os.path.isfile(folder / (parts[0] if parts else model))  # noqa: PTH113 - a command may be too long for a path
     with chdir(folder if is_in_folder else "."):
-        found = registration(choose_model(model, python))
-    if not isinstance(found.config, ExternalSettings):
+        registered = registration(choose_model(model, python))
+    if not isinstance(registered.config, ExternalSettings):
         raise UserError(f"--model {model} is installed already. Name yours as FILE.py:NAME")
-    is_one_file = binding_of(found.config).kind == "script"
+    is_one_file = binding_of(registered.config).kind == "script"
     name = _model_name(
         parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name
     )
-    needed = dict.fromkeys(found.needed)
-    defaults = {key: value for key, value in found.parameters.items() if key not in needed}
+    needed = dict.fromkeys(registered.needed)
+    defaults = {key: value for key, value in registered.parameters.items() if key not in needed}
     model_file = _render(
         "own_model.yaml",
         name=name,
-        source=yaml_text(_source(found.config, folder.resolve())),
-        **_binding(found.config),
+        source=yaml_text(_source_settings(registered.config, folder.resolve())),
+        **_binding_template_values(registered.config),
         needed=yaml_text(needed).rstrip() if needed else "",
         defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
     )
@@ -181,7 +191,7 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
     return {
         f"conf/model/{name}.yaml": model_file,
-        f"conf/study/{study}.yaml": _last_sweep(folder, found.config, name, study)
+        f"conf/study/{study}.yaml": _study_from_last_sweep(folder, registered.config, name, study)
         or _render(
             "study.yaml",
             name=name,
@@ -189,27 +199,32 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
             sweep="parameters.NAME: 1,2,3",
             **_first_question(defaults),
         ),
-        **_defaults(folder, name),
+        **_default_model_files(folder, name),
         "prefect.yaml": _render("prefect.yaml", name=name, study=study),
     }, [
         *advice,
         f"quorumlab run +study={study}",
-        f"# so that a night can be worse, say in conf/model/{name}.yaml which way is better",
+        f"# to detect regressions, say in conf/model/{name}.yaml whether higher or lower is better",
     ]
 
 
-def _last_sweep(folder: Path, model: ExternalSettings, name: str, study: str) -> str | None:
-    """Return a study that repeats the model's last finished sweep, if its command is a plain one."""
+def _study_from_last_sweep(
+    folder: Path, model: ExternalSettings, name: str, study: str
+) -> str | None:
+    """Return a study file that repeats the model's last finished sweep.
+
+    Return None if there is no finished sweep, or its command has keys outside `PLAIN_KEY`.
+    """
     with chdir(folder if folder.is_dir() else "."):
         workspace = workspace_folder()
     if not Workspace(workspace).database.is_file():
         return None
     with opened(workspace) as (_, ledger):
-        own = [e for e in ledger.experiments() if e.config.get("program") == model.program]
-    for each in own:
-        command = (command_of(each) or "").partition("\n")[0]
+        experiments = [e for e in ledger.experiments() if e.config.get("program") == model.program]
+    for experiment in experiments:
+        command = (command_of(experiment) or "").partition("\n")[0]
         if (
-            each.state != State.FINISHED
+            experiment.state != State.FINISHED
             or not command.startswith(A_SWEEP)
             or command.endswith("...")
         ):
@@ -219,13 +234,20 @@ def _last_sweep(folder: Path, model: ExternalSettings, name: str, study: str) ->
         if not all(PLAIN_KEY.fullmatch(key) for key in settings):
             return None
         return _render(
-            "sweep.yaml", name=name, study=study, source=each.name, settings=yaml_text(settings)
+            "sweep.yaml",
+            name=name,
+            study=study,
+            source=experiment.name,
+            settings=yaml_text(settings),
         )
     return None
 
 
-def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:
-    """Return `program`, and `python` unless it is quorumlab's, with paths from the project."""
+def _source_settings(settings: ExternalSettings, project: Path) -> dict[str, str]:
+    """Return the settings `program` and `python`, with paths relative to the project.
+
+    `python` is omitted if the model uses the same environment as quorumlab.
+    """
     source = {"program": settings.program}
     if (parts := parts_of(settings.program)) and parts[0].endswith(".py"):
         source["program"] = f"{os.path.relpath(parts[0], project)}:{parts[1]}"
@@ -239,8 +261,8 @@ def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:
     return source
 
 
-def _binding(settings: ExternalSettings) -> dict[str, Any]:
-    """Return the binding in words, and as the keys that fix its guesses."""
+def _binding_template_values(settings: ExternalSettings) -> dict[str, Any]:
+    """Return template values with the detected binding, as a description and as settings."""
     binding = binding_of(settings)
     trial = binding.trial or FirstLook()
     keys: dict[str, Any] = {}
@@ -262,7 +284,10 @@ def _binding(settings: ExternalSettings) -> dict[str, Any]:
 
 
 def _first_question(defaults: Mapping[str, Any]) -> dict[str, Any]:
-    """Return two points: the defaults, and one parameter halved or switched. Sizes are tried last."""
+    """Return a question and two points: the defaults, and one parameter halved or toggled.
+
+    Integer parameters are tried last, because they are often sizes.
+    """
     for kind in (float, bool, int):
         for key, value in defaults.items():
             if type(value) is not kind or not key.isidentifier():
@@ -270,13 +295,13 @@ def _first_question(defaults: Mapping[str, Any]) -> dict[str, Any]:
             other = not value if kind is bool else kind(value / 2)
             if other != value and (other or kind is bool):
                 labels = {"default": value, "switched" if kind is bool else "halved": other}
-                points = {label: f"parameters.{key}={each}" for label, each in labels.items()}
+                points = {label: f"parameters.{key}={level}" for label, level in labels.items()}
                 return {"question": f"Does {key} matter?", "points": points}
     return {"question": "What does the model give?", "points": {}}
 
 
 def _model_name(text: str) -> str:
-    """Return a name for a file in `conf/model` that hides no installed model.
+    """Return a name for a file in `conf/model` that does not shadow an installed model.
 
     >>> _model_name("WolfSheep"), _model_name("network"), _model_name("2024 study")
     ('wolf_sheep', 'my_network', 'my_2024_study')

@@ -62,10 +62,10 @@ from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 MAX_LISTED = 20
 MAX_STATEMENTS = 5
 MAX_IN_TABLE = 2_000
-"""More runs are listed in plain lines. Rich needs a second for so many."""
+"""More runs than this are listed as plain lines, because Rich needs a second for such a table."""
 STALE_SECONDS = 30.0
 FIRST_STATES = (State.FAILED, State.QUARANTINED, State.RUNNING, State.PLANNED)
-"""The order in which runs are listed, if not all are."""
+"""The order of priority among states, when only some of the runs are listed."""
 
 
 def show_experiments(folder: Path, console: Console) -> None:
@@ -75,8 +75,10 @@ def show_experiments(folder: Path, console: Console) -> None:
         show_list(ledger, console)
 
 
-def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace) -> Iterator[str]:
-    """Yield what an experiment is, how far it has come, and what it has found."""
+def _summary_lines(
+    experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace
+) -> Iterator[str]:
+    """Yield lines with an experiment's origin, its progress and its answer."""
     source = source_of(experiment, workspace.folder)
     n = len(experiment.points)
     yield f"{date_of(experiment)}; {model_in_words(source, experiment.environment)}"
@@ -95,9 +97,12 @@ def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspac
             yield from (f"warning: {text}" for text in summary.get("warnings", ()))
 
 
-def _as_executed(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
-    """Return the runs with only those as running that a worker executes. The ledger marks whole batches."""
-    executing = {key for each in activity.executing for key in each.run_keys}
+def _with_live_states(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
+    """Return the runs, marking as planned any "running" run that no worker is executing.
+
+    The ledger marks all runs of a batch as running at once.
+    """
+    executing = {key for worker in activity.executing for key in worker.run_keys}
     return [
         replace(row, state=State.PLANNED)
         if row.state == State.RUNNING and row.run_key not in executing
@@ -106,40 +111,42 @@ def _as_executed(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
     ]
 
 
-def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activity) -> Iterator[str]:
-    """Yield what waits, the time left, and a line for each busy worker."""
+def _activity_lines(
+    experiment: Experiment, rows: Sequence[RunRow], activity: Activity
+) -> Iterator[str]:
+    """Yield a line with the waiting runs and the time left, and a line for each busy worker."""
     age = time.time() - activity.time
     yield ""
     yield f"{in_units(age)} ago: {activity}" if age > STALE_SECONDS else str(activity)
-    firsts = {each.run_keys[0] for each in activity.executing}
-    by_key = {row.run_key: row for row in rows if row.run_key in firsts}
-    for each in activity.executing:
-        if (row := by_key.get(each.run_keys[0])) is not None:
-            others = f" and {len(each.run_keys) - 1} more" if len(each.run_keys) > 1 else ""
-            yield f"{row.run_key[:12]}{others} ({label_of(experiment, row)}) {each}"
+    first_keys = {worker.run_keys[0] for worker in activity.executing}
+    by_key = {row.run_key: row for row in rows if row.run_key in first_keys}
+    for worker in activity.executing:
+        if (row := by_key.get(worker.run_keys[0])) is not None:
+            others = f" and {len(worker.run_keys) - 1} more" if len(worker.run_keys) > 1 else ""
+            yield f"{row.run_key[:12]}{others} ({label_of(experiment, row)}) {worker}"
 
 
-def _provisional(ledger: Ledger, experiment: Experiment) -> ReportTable | None:
+def _provisional_means(ledger: Ledger, experiment: Experiment) -> ReportTable | None:
     return questions_of(readable_config(experiment)).provisional(History(ledger, experiment))
 
 
 def _list_runs(
     experiment: Experiment, rows: Sequence[RunRow], resumes: Mapping[str, int], console: Console
 ) -> None:
-    """Print a line for each run. `resumes` has the step at which an unfinished one would go on."""
+    """Print a line for each run. `resumes` maps run keys to the steps at which they resume."""
     heads = ["run", "point", "rep.", "state", "steps", "ledger head"]
     if resumes:
         heads.append("resumes at")
-    of_points = {row.point: row for row in rows}
-    labels = {point: printable(label_of(experiment, row)) for point, row in of_points.items()}
+    row_by_point = {row.point: row for row in rows}
+    labels = {point: printable(label_of(experiment, row)) for point, row in row_by_point.items()}
 
     def cells(row: RunRow) -> list[str]:
         steps = f"{row.steps_done}/{row.horizon}"
         head = (row.ledger_head or "-")[:12]
-        found = [row.run_key[:12], labels[row.point], str(row.replicate), row.state, steps, head]
+        values = [row.run_key[:12], labels[row.point], str(row.replicate), row.state, steps, head]
         if resumes:
-            found.append(f"step {resumes[row.run_key]}" if row.run_key in resumes else "")
-        return found
+            values.append(f"step {resumes[row.run_key]}" if row.run_key in resumes else "")
+        return values
 
     if len(rows) <= MAX_IN_TABLE:
         table = Table(box=SIMPLE_HEAD, padding=(0, 1, 0, 0))
@@ -170,20 +177,20 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         experiment = find_experiment(ledger, name)
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
-        means = None if state == State.FINISHED else _provisional(ledger, experiment)
-        rows = ledger.runs_of(name)  # only now, when the runs behind the means are freed
+        means = None if state == State.FINISHED else _provisional_means(ledger, experiment)
+        rows = ledger.runs_of(name)  # after the means, so both sets of runs are not in memory
         resumes = kept_steps(
             ledger,
             [row for row in rows if not row.has_result and state != State.FINISHED],
             CheckpointFolder(Workspace(ledger.workspace).checkpoints),
         )
     activity = ActivityFiles(workspace.folder).read(name) if state == State.RUNNING else None
-    rows = rows if activity is None else _as_executed(rows, activity)
+    rows = rows if activity is None else _with_live_states(rows, activity)
     console.print(for_terminal(f"{name}: {state}", "bold"))
-    for line in _summary(experiment, rows, workspace):
+    for line in _summary_lines(experiment, rows, workspace):
         console.print(for_terminal(line))
     is_cut = console.is_terminal and len(rows) > MAX_LISTED
-    executing = [] if activity is None else list(_executing(experiment, rows, activity))
+    executing = [] if activity is None else list(_activity_lines(experiment, rows, activity))
     for line in executing[:MAX_LISTED] if is_cut else executing:
         console.print(for_terminal(line), soft_wrap=True)
     listed = rows
@@ -194,10 +201,10 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print(
             f"and {len(rows) - MAX_LISTED:,} more; for all: quorumlab status {name} | less"
         )
-    known = set[str]()
+    seen_errors = set[str]()
     for row in listed:
         if row.error:
-            reason = escape(once_in_full(row.error, known))
+            reason = escape(once_in_full(row.error, seen_errors))
             console.print(f"{row.run_key[:12]} {row.state}: {reason}")
     states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
@@ -220,8 +227,11 @@ def verify_workspace(
 ) -> bool:
     """Verify hash chains, repeat the validation, print failures, and return whether all passed.
 
-    `target` is an experiment or the start of a run's key; without it, all experiments are verified.
-    With `docs`, each experiment gets its Data Docs.
+    Args:
+        folder: The workspace folder.
+        target: An experiment name or a prefix of a run key. If None, verify all experiments.
+        console: Where to print.
+        docs: Also write Great Expectations' Data Docs for each experiment.
 
     Raises:
         UserError: there is no such experiment or run.
@@ -231,7 +241,7 @@ def verify_workspace(
     broken = list[str]()
     unmet = list[str]()
     with opened(folder) as (workspace, ledger):
-        names = [each.name for each in ledger.experiments()]
+        names = [experiment.name for experiment in ledger.experiments()]
         chosen = names if target is None else [target] if target in names else []
         uses = [row for name in chosen or names for row in ledger.runs_of(name)]
         if target is not None and not chosen:
@@ -245,14 +255,14 @@ def verify_workspace(
         broken += [f"run {row.run_key[:12]}: {row.error}" for row in lost]
         with ledger.reading() as connection:
             broken += [f"{workspace.database}: {text}" for text in damage(connection)]
-        for found in verify_runs(ledger, rows.values()).values():
-            place = f"run {found.run_key[:12]}, step {found.step}, {found.entry}"
-            broken.append(f"{place}: {found.message}")
+        for chain_break in verify_runs(ledger, rows.values()).values():
+            place = f"run {chain_break.run_key[:12]}, step {chain_break.step}, {chain_break.entry}"
+            broken.append(f"{place}: {chain_break.message}")
         n_steps = sum(row.steps for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
         broken += _broken_tables(workspace, uses, chosen, console)
         for model in sorted({r.config["model"] for r in rows.values() if model_of(r) is ABSENT}):
-            note = f"the model {model} is not installed: rules of its own, if any, are not checked"
+            note = f"the model {model} is not installed: any rules specific to that model are not checked"
             console.print(for_terminal(note))
         for name in chosen:
             report, problems = _validate_again(ledger, name, console)
@@ -277,21 +287,24 @@ def verify_workspace(
 def _validate_again(
     ledger: Ledger, name: str, console: Console
 ) -> tuple[ValidationReport, list[str]]:
-    """Print an experiment's verdict. Return it, and what has kept the user's expectations from running."""
+    """Validate an experiment again and print the result.
+
+    Return the report, and the errors that prevented the user's expectations from being checked.
+    """
     from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
     from quorumlab.tasks.validation.user_expectations import check_expectations
 
     runs = finished_runs(ledger, name)
     problems = []
     stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
-    own = validated(ValidationConfig, stored).expectations
+    expectations = validated(ValidationConfig, stored).expectations
     with console.status("validating") as status:
         report = validate_with_great_expectations(
             ledger, runs, lambda n: status.update(f"{n:,} runs validated")
         )
         try:
             report += check_expectations(
-                ledger, runs, own, breaking_rules={f.run_id for f in report.failed}
+                ledger, runs, expectations, breaking_rules={f.run_id for f in report.failed}
             )
         except (ConfigurationError, ValidationFailed, WorkspaceError) as error:
             problems.append(f"{name}: your expectations cannot be checked: {error}")
@@ -307,7 +320,7 @@ def _validate_again(
 def _broken_tables(
     workspace: Workspace, uses: Sequence[RunRow], experiments: Sequence[str], console: Console
 ) -> Iterator[str]:
-    """Compare the tables of runs with their hashes, and the experiments' data sets with their records."""
+    """Yield a message for each run table or experiment data set that differs from its record."""
     files = RunFiles(workspace.folder)
     results = {(row.id, row.horizon): row for row in uses if descriptions(row.details)}
     if not results:
@@ -321,14 +334,14 @@ def _broken_tables(
     console.print(f"the tables of {len(results):,} runs hashed again")
     for name in experiments:
         for file in ResultFolder(workspace.experiment(name)).changed_data_sets():
-            yield f"{name}: {file} has changed. To write it anew: quorumlab resume {name}"
+            yield f"{name}: {file} has changed. To write it again: quorumlab resume {name}"
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:
-    """Rebuild the specification of a run. `names` limits the experiments to search.
+    """Rebuild the specification of a run. If given, `names` are the experiments to search.
 
     Raises:
-        UserError: the code of the model or a data file has changed since.
+        UserError: the code of the model or a data file has changed since the run.
     """
     for experiment in ledger.experiments():
         if not names or experiment.name in names:

@@ -1,12 +1,14 @@
-"""What a SLURM job does: run its experiment until the time is up, and queue itself again.
+"""The body of a SLURM job: run an experiment until the time limit, then requeue the job.
 
-A study may need more time than one allocation has. Shortly before the limit, the job gets SIGUSR1, and
-stops as it would for Ctrl-C. It then asks SLURM to queue it again, and the next allocation resumes the
-experiment. A job that lost a service does the same, if it has stored something first.
+A study may need more time than one allocation provides. Shortly before the limit, the job receives
+SIGUSR1, and stops as it would for Ctrl-C. The job then asks SLURM to requeue it, and the next
+allocation resumes the experiment. A job that loses a service is requeued too, provided that it has
+stored some progress first.
 
-Two rules keep a job from queueing itself for ever. It fails if it had the workspace and stored nothing
-in a whole allocation, as when one run without checkpoints takes longer than that. And it gives up after
-20 restarts, or `QUORUMLAB_MAX_RESTARTS`. `flows/slurm` submits jobs and follows them.
+Two rules keep a job from being requeued indefinitely. The job fails if it held the workspace's lock
+and stored nothing in a whole allocation, as when a single run without checkpoints takes longer than
+the allocation. The job also gives up after `QUORUMLAB_MAX_RESTARTS` restarts, 20 by default.
+`flows/slurm` submits jobs and monitors them.
 """
 
 from __future__ import annotations
@@ -50,12 +52,15 @@ from quorumlab.tasks.session import Session
 
 REPORT_SECONDS = 2.0
 LEAST_MB = 1024
-"""With less memory, a job warns. Four runs of a tiny function need half of it, without Prefect."""
+"""A job with less memory prints a warning.
+
+Four runs of a tiny function need half this amount, without Prefect.
+"""
 MORE_TIME = "Raise --time. A long run needs more time, or checkpoints"
 
 
 class _Reporter(Terminal):
-    """Prints the progress, and also writes it into the job's record, which `status` reads on the login host."""
+    """Prints the progress, and writes it to the job's record for `status` on the login host."""
 
     def __init__(self, job: Job) -> None:
         super().__init__(Console(highlight=False))
@@ -63,12 +68,12 @@ class _Reporter(Terminal):
         self.record = job.progress
         self.record.error = ""
         self.steps_at_start: int | None = None
-        self._doing = ""
-        self._due = 0.0
+        self._stage_text = ""
+        self._next_report_at = 0.0
 
     def stage(self, text: str) -> None:
         super().stage(text)
-        self._doing = text
+        self._stage_text = text
         self.report()
 
     def registered(self, session: Session) -> None:
@@ -78,12 +83,12 @@ class _Reporter(Terminal):
 
     def provisional(self, table: object) -> None:
         del table
-        if time.monotonic() >= self._due:
+        if time.monotonic() >= self._next_report_at:
             self.report()
 
     def report(self, *, is_last: bool = False) -> None:
-        self._due = time.monotonic() + REPORT_SECONDS
-        parts = [] if is_last else [self._doing]
+        self._next_report_at = time.monotonic() + REPORT_SECONDS
+        parts = [] if is_last else [self._stage_text]
         if self._n_runs:
             parts.append(f"{100 * self._done // self._total} % of the steps, {self._runs_ended()}")
         self.record.text = ", ".join(parts)
@@ -94,31 +99,33 @@ class _Reporter(Terminal):
 
 
 def run_job(job: Job) -> None:
-    """Run a job's experiment in the present allocation.
+    """Run a job's experiment in the current allocation.
 
     Raises:
-        QuorumlabError: as `quorumlab run`, or the time is up and the job cannot go on.
+        QuorumlabError: for the same reasons as `quorumlab run`, or because the time limit is
+            reached and the job cannot be requeued.
     """
     reporter = _Reporter(job)
     try:
-        goes_on = _use_the_time(job, reporter)
+        needs_requeue = _run_until_time_limit(job, reporter)
     except QuorumlabError as error:
         reporter.record.error = str(error).partition("\n")[0]
         raise
     except KeyboardInterrupt:
-        # `scancel` stops a job in this way. Without a reason, `status` would suspect the memory.
+        # `scancel` stops a job in this way. Without a recorded reason, `status` would suggest that
+        # the job ran out of memory.
         reporter.record.error = "it was told to stop"
         raise
     finally:
         reporter.report(is_last=True)
-    if goes_on:
+    if needs_requeue:
         reporter.note("progress is saved, and the job queues itself again")
-        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # SLURM's answer
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # SLURM sends SIGTERM when it requeues a job
         client.requeue(os.environ["SLURM_JOB_ID"])
 
 
-def _use_the_time(job: Job, reporter: _Reporter) -> bool:
-    """Return whether the job needs another allocation."""
+def _run_until_time_limit(job: Job, reporter: _Reporter) -> bool:
+    """Run the experiment, and return whether the job needs another allocation."""
     is_time_up = False
     stop = signal.getsignal(signal.SIGTERM)
 
@@ -139,15 +146,15 @@ def _use_the_time(job: Job, reporter: _Reporter) -> bool:
         except (KeyboardInterrupt, Interrupted, ServiceLost) as error:
             if reporter.record.has_results:
                 return False
-            may_go_on = is_time_up or (isinstance(error, ServiceLost) and _has_advanced(reporter))
-            if not may_go_on:
+            may_requeue = is_time_up or (isinstance(error, ServiceLost) and _has_advanced(reporter))
+            if not may_requeue:
                 raise
             # A job that has only waited for another host to free the workspace gets another try.
             if has_workspace and not _has_advanced(reporter):
                 raise RunFailed(
                     f"the time was up before this job stored anything. {MORE_TIME}"
                 ) from error
-            _expect_a_restart_left(job)
+            _check_restart_limit(job)
             return True
         finally:
             signal.signal(signal.SIGUSR1, signal.SIG_IGN)
@@ -171,7 +178,7 @@ def _run(job: Job, reporter: _Reporter) -> None:
         executor = stack.enter_context(executor_on_nodes(config.executor, job.ray_logs))
         stack.enter_context(submitted_array(job, executor.address, reporter.warn))
         changes = {"executor": executor, **_without_shared_files(config, reporter)}
-        # The workers of Ray and other jobs would count as programs that are in the way.
+        # Ray's workers and other jobs would trigger the alert about other programs' CPU use.
         changes["alerts"] = config.alerts.model_copy(update={"cpu_percent": 100.0})
         name, failure = launch_study(
             config.model_copy(update=changes),
@@ -187,7 +194,7 @@ def _run(job: Job, reporter: _Reporter) -> None:
 
 
 def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict[str, object]:
-    """Return the sections with which a job leaves alone the SQLite files of `quorumlab up`."""
+    """Return the config sections that keep a job from using the SQLite files of `quorumlab up`."""
     changes: dict[str, object] = {}
     is_up = bool(read_services(config.workspace))
     is_shared = is_up or config.ledger.kind != "sqlite" or is_on_network(config.workspace)
@@ -196,7 +203,7 @@ def _without_shared_files(config: ExperimentConfig, reporter: _Reporter) -> dict
     if is_up and config.tracking.kind == "mlflow_local":
         changes["tracking"] = config.tracking.model_copy(update={"kind": "off"})
         reporter.note(
-            "the services of this workspace are up, and add the results to MLflow after the job"
+            "the services of this workspace are running, and will add the results to MLflow after the job"
         )
     return changes
 
@@ -212,7 +219,7 @@ def _has_advanced(reporter: _Reporter) -> bool:
         return _stored_steps(ledger, reporter.record.name) > reporter.steps_at_start
 
 
-def _expect_a_restart_left(job: Job) -> None:
+def _check_restart_limit(job: Job) -> None:
     n_restarts = int(os.environ.get("SLURM_RESTART_COUNT", "0"))
     if n_restarts >= int(os.environ.get("QUORUMLAB_MAX_RESTARTS") or 20):
         raise Interrupted(

@@ -1,4 +1,4 @@
-"""The command `logs`: what one run was given, what it printed, and where it failed or stands."""
+"""The command `logs`: show a run's inputs, its output, and its traceback or current stack."""
 
 from __future__ import annotations
 
@@ -29,42 +29,53 @@ MAX_VALUE = 200
 
 
 def show_logs(folder: Path, start: str, console: Console) -> None:
-    """Print all that is known about a run. The model is not loaded.
+    """Print everything that is known about a run. The model is not loaded.
+
+    Args:
+        folder: The workspace folder.
+        start: A prefix of the run's key.
+        console: Where to print.
 
     Raises:
-        UserError: no run, or several, begin with `start`.
+        UserError: `start` matches no run, or more than one.
     """
     with opened(folder) as (workspace, ledger):
         uses = uses_of(ledger, start)
-        alive = {each.name for each, _ in uses if state_of(ledger, each) == State.RUNNING}
+        running_experiments = {
+            experiment.name
+            for experiment, _ in uses
+            if state_of(ledger, experiment) == State.RUNNING
+        }
     live = ActivityFiles(workspace.folder)
 
     def interest(use: Use) -> tuple[bool, bool, bool, float]:
         experiment, row = use
-        is_going = experiment.name in alive and row.state == State.RUNNING
-        return is_going, row.state == State.FAILED, row.has_result, experiment.updated_at
+        is_running = experiment.name in running_experiments and row.state == State.RUNNING
+        return is_running, row.state == State.FAILED, row.has_result, experiment.updated_at
 
     def section(heading: str, text: str) -> None:
         console.print(f"\n[bold]{heading}[/]")
         console.out("\n".join(map(printable, text.split("\n"))))
 
     experiment, row = max(uses, key=interest)
-    executing = _executing(live, experiment, row) if interest((experiment, row))[0] else None
-    stack = _stack(live, experiment, row, console) if executing else ""
+    executing = _find_worker(live, experiment, row) if interest((experiment, row))[0] else None
+    stack = _request_stack(live, experiment, row, console) if executing else ""
     files = RunFiles(workspace.folder).in_state(
         row.state, row.run_key, row.horizon, row.attempt, row.error
     )
-    printed = live.output(row.run_key) if executing else _content(files.get(PRINTED))
+    printed = live.output(row.run_key) if executing else _read_bytes(files.get(PRINTED))
     state: str = row.state
     if executing:
         state = f"running {executing}"
     elif row.state in (State.PLANNED, State.RUNNING):
-        state = "waiting" if experiment.name in alive else "not finished, and not running"
+        state = (
+            "waiting" if experiment.name in running_experiments else "not finished, and not running"
+        )
     elif FAILURE in files:
-        state = _content(files[FAILURE]).decode(errors="replace").partition("\n")[0]
+        state = _read_bytes(files[FAILURE]).decode(errors="replace").partition("\n")[0]
     heading = f"run {row.run_key[:12]} of {experiment.name}: {state}"
     console.print(for_terminal(heading, "bold"), soft_wrap=True)
-    for name, value in _given(experiment, row):
+    for name, value in _run_inputs(experiment, row):
         console.print(for_terminal(f"{name:<11} {value}"), soft_wrap=True)
     cut = f", the last {MAX_PRINTED_BYTES >> 10} KiB" if len(printed) >= MAX_PRINTED_BYTES else ""
     text = plain_output(printed[-MAX_PRINTED_BYTES:].decode(errors="replace"))
@@ -77,22 +88,24 @@ def show_logs(folder: Path, start: str, console: Console) -> None:
     if files and not executing:
         more = [f"and {len(files) - MAX_FILES:,} more"] if len(files) > MAX_FILES else []
         section("files:", "\n".join([*map(str, list(files.values())[:MAX_FILES]), *more]))
-    section("to repeat it under a debugger:", _debugging(experiment, row, folder))
+    section("to repeat it under a debugger:", _debug_command(experiment, row, folder))
 
 
-def _content(file: Path | None) -> bytes:
+def _read_bytes(file: Path | None) -> bytes:
     return b"" if file is None else file.read_bytes()
 
 
-def _executing(live: ActivityFiles, experiment: Experiment, row: RunRow) -> Executing | None:
+def _find_worker(live: ActivityFiles, experiment: Experiment, row: RunRow) -> Executing | None:
     activity = live.read(experiment.name)
     workers = activity.executing if activity else ()
-    return next((each for each in workers if row.run_key in each.run_keys), None)
+    return next((worker for worker in workers if row.run_key in worker.run_keys), None)
 
 
-def _stack(live: ActivityFiles, experiment: Experiment, row: RunRow, console: Console) -> str:
+def _request_stack(
+    live: ActivityFiles, experiment: Experiment, row: RunRow, console: Console
+) -> str:
     def is_executing() -> bool:
-        return _executing(live, experiment, row) is not None
+        return _find_worker(live, experiment, row) is not None
 
     try:
         with console.status("asking for the stack"):
@@ -104,32 +117,32 @@ def _stack(live: ActivityFiles, experiment: Experiment, row: RunRow, console: Co
     return stack or "(it is between two calls of the model)"
 
 
-def _settings(experiment: Experiment, row: RunRow) -> dict[str, Any]:
+def _point_settings(experiment: Experiment, row: RunRow) -> dict[str, Any]:
     return {**experiment.config, **experiment.points[row.point].get("settings", {})}
 
 
-def _given(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, object]]:
+def _run_inputs(experiment: Experiment, row: RunRow) -> Iterator[tuple[str, object]]:
     yield "point", f"{label_of(experiment, row)}, replicate {row.replicate}"
-    settings = _settings(experiment, row)
+    settings = _point_settings(experiment, row)
     drawn = row.config.get(DRAWN, {})
     parameters = settings.get("parameters", {})
     if fixed := {k: value for k, value in parameters.items() if f"parameters.{k}" not in drawn}:
-        yield "parameters", _in_words(fixed)
+        yield "parameters", _format_values(fixed)
     change = settings.get("intervention", {}) if "parameters" in settings else {}
     if fixed := {k: value for k, value in change.items() if f"intervention.{k}" not in drawn}:
-        yield "change", _in_words(fixed)
+        yield "change", _format_values(fixed)
     if drawn:
-        yield "drawn", _in_words(drawn)
+        yield "drawn", _format_values(drawn)
     yield "seed", SingleSeed.of(model_of(row)).received_seed(settings, row.seed, row.replicate)
 
 
-def _in_words(values: Mapping[str, Any]) -> str:
+def _format_values(values: Mapping[str, Any]) -> str:
     return ", ".join(f"{key}={shortened(repr(value), MAX_VALUE)}" for key, value in values.items())
 
 
-def _debugging(experiment: Experiment, row: RunRow, folder: Path) -> str:
+def _debug_command(experiment: Experiment, row: RunRow, folder: Path) -> str:
     run = row.run_key[:12]
-    settings = _settings(experiment, row)
+    settings = _point_settings(experiment, row)
     options = [] if folder == Path("workspace") else ["--workspace", str(folder)]
     replay = shlex.join(["replay", run, *options])
     if "program" not in settings:

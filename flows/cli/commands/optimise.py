@@ -17,7 +17,7 @@ def optimise(
     With `as_json`, print `optimisation.json` to stdout and everything else to stderr.
 
     Raises:
-        UserError: before anything is started or written.
+        UserError: the settings cannot be used. Nothing has been started or written.
         RunFailed: a run failed or is invalid.
     """
     config = compose_optimisation(overrides, config_name=config_name)

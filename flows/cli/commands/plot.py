@@ -1,4 +1,4 @@
-"""The `plot` command: one chart of an experiment or of another program's table, as a file."""
+"""The `plot` command: write one chart of an experiment, or of another program's table."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ SUFFIXES = (".png", ".svg", ".pdf", ".html")
 
 
 def chosen_file(output: Path | None) -> Path:
-    """Return the file to write. The default name replaces no file.
+    """Return the file to write. By default, choose a name that no existing file has.
 
     Raises:
-        UserError: Its suffix names no format, or its folder does not exist.
+        UserError: The suffix of `output` is not a supported format, or its folder does not exist.
     """
     if output is None:
         names = (Path("plot.png" if n == 1 else f"plot-{n}.png") for n in count(1))
@@ -48,7 +48,12 @@ def chosen_file(output: Path | None) -> Path:
 
 
 def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> alt.TopLevelMixin:
-    """Return a chart of an experiment, by default of the latest. An empty figure is that of its answer.
+    """Return a chart of an experiment.
+
+    Args:
+        name: The name of the experiment. If None, the latest experiment is used.
+        workspace: The workspace folder.
+        figure: What to draw. If no field is set, return the chart of the experiment's answer.
 
     Raises:
         UserError: There is no such experiment, or the figure cannot be drawn.
@@ -60,17 +65,17 @@ def chart_of_experiment(name: str | None, workspace: Path, figure: Figure) -> al
             raise UserError("this workspace has no experiment yet. Start one with quorumlab run")
         experiment = find_experiment(ledger, name)
         config = readable_config(experiment)
-        found, results = stored_findings(ledger, experiment)
+        findings, results = stored_findings(ledger, experiment)
         steps_of = partial(steps_in_parts, ledger)
         if figure == Figure():
-            for _, charts in found.charts(steps_of):
+            for _, charts in findings.charts(steps_of):
                 for chart in charts.values():
                     return chart
-        if not found.is_sample:
+        if not findings.is_sample:
             raise UserError(
                 f"{name} has no factors to draw results over. Its charts are in its report"
             )
-        source = source_of(found, results, ledger, config, steps_of)
+        source = source_of(findings, results, ledger, config, steps_of)
         return draw(within(figure, config.comparison.where), source)
 
 
@@ -79,6 +84,13 @@ def chart_of_table(
 ) -> tuple[alt.TopLevelMixin, list[str]]:
     """Return a chart of another program's table, and the notes on how the table was read.
 
+    Args:
+        sources: Files, a folder, or `mlflow:NAME`.
+        workspace: The workspace folder, which is used for an `mlflow:` source.
+        request: The columns that identify points, seeds, runs and steps.
+        sheet: The sheet to read from a workbook.
+        figure: What to draw.
+
     Raises:
         UserError: The table cannot be read, or the figure cannot be drawn.
     """
@@ -86,8 +98,10 @@ def chart_of_table(
     tables = read_tables(sources, keys, workspace, sheet)
     request = replace(request, command=("quorumlab", "plot", *sources))
     table = results_of_table(tables, request)
-    named = [*figure.y, *([figure.x] if figure.x not in (None, STEP) else [])]
-    operands = [name for text in named for name in formula_of(str(text), table.metrics).operands]
+    axis_values = [*figure.y, *([figure.x] if figure.x not in (None, STEP) else [])]
+    operands = [
+        name for text in axis_values for name in formula_of(str(text), table.metrics).operands
+    ]
     settings = table.runs[0].point
     results = [
         name

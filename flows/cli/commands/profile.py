@@ -1,4 +1,4 @@
-"""`quorumlab profile`: where the time and the memory of one run go."""
+"""`quorumlab profile`: show where one run spends its time and memory."""
 
 from __future__ import annotations
 
@@ -43,12 +43,19 @@ FOLDER = "profiles"
 def profile_run(
     config: ExperimentConfig, points: Sequence[Point], console: Console, timed: Sequence[str] = ()
 ) -> None:
-    """Execute the first point under each profiler, and keep the reports. The ledger stays as it is.
+    """Execute the first point under each profiler, and save the reports.
 
-    `timed` names functions of a user's model whose calls are timed.
+    Nothing is written to the ledger.
+
+    Args:
+        config: The settings of the experiment.
+        points: The points of the experiment. Only the first is executed.
+        console: Where to print.
+        timed: The names of functions in a user's model whose calls are timed individually.
 
     Raises:
-        UserError: the configuration, a data file or the workspace cannot be used, or a profiler is missing.
+        UserError: the configuration, a data file or the workspace cannot be used, or a profiler is
+            missing.
         RunFailed: the run failed.
     """
     plan = first_plan(config, points)
@@ -58,14 +65,14 @@ def profile_run(
     workspace = open_workspace(config.workspace).folder
     stem = f"{plan.name}-{datetime.now():%Y%m%d-%H%M%S}"  # noqa: DTZ005
     names = (workspace / FOLDER / (f"{stem}-{n}" if n > 1 else stem) for n in count(1))
-    folder = next(each for each in names if not each.exists())
+    folder = next(candidate for candidate in names if not candidate.exists())
     if config.model == EXTERNAL.name:
-        report = _profile_own_model(config, plan, folder, timed, console)
+        report = _profile_user_model(config, plan, folder, timed, console)
         report["profile"] = str(folder.relative_to(workspace))
         keep_report(report, workspace)
     else:
         _expect_nothing_timed(timed)
-        _profile_here(config, plan, folder, console)
+        _profile_in_process(config, plan, folder, console)
         report = new_report([]) | {"model": config.model}
     files = sorted(folder.iterdir())
     publish_report(report | {"title": "profile"}, files, workspace, config.tracking, console.print)
@@ -82,31 +89,31 @@ def _expect_nothing_timed(timed: Sequence[str]) -> None:
 
 @contextmanager
 def _recording(config: ExperimentConfig, plan: Plan, folder: Path) -> Iterator[None]:
-    """Keep the log, and the machine's figures, in the profile's folder."""
+    """Write the log, and samples of the machine's resource use, to the profile's folder."""
     log = LogTarget(settings=LoggingConfig(level="DEBUG"), folder=folder, experiment=plan.name)
     keep = partial(append_entry, folder)
     with open_log(log), resource_samples(config.monitoring.every_seconds, keep=keep):
         yield
 
 
-def _profile_own_model(
+def _profile_user_model(
     config: ExperimentConfig, plan: Plan, folder: Path, timed: Sequence[str], console: Console
 ) -> dict[str, Any]:
-    """Profile a model in its own Python, and return the benchmark report of its plain runs."""
+    """Profile a user's model in its interpreter. Return a benchmark report of unprofiled runs."""
     with subjects_of(plan, [0], config.workspace) as (subject,):
         _expect_nothing_timed(() if subject.is_python else timed)
         say_what_is_shared(subject.settings, "the profiled run", console)
         with _recording(config, plan, folder), showing_activity(console) as show:
             profile = profile_of(subject, timed, show)
-            _write(profile, folder)
+            _write_profile(profile, folder)
             if subject.is_python:
                 show("profiling memory, which makes a run up to 20 times as slow")
                 try:
                     profile = replace(profile, memory=profile_memory(subject, profile.timing))
                 except (KeyboardInterrupt, RunFailed):
-                    console.print(for_terminal(f"the profile of the time is in {folder}"))
+                    console.print(for_terminal(f"the time profile is in {folder}"))
                     raise
-                _write(profile, folder)
+                _write_profile(profile, folder)
         show_profile(profile, console)
         for warning in on_outside_files([subject]):
             console.print(for_terminal(warning))
@@ -114,13 +121,15 @@ def _profile_own_model(
         return report | {"sentences": [profile.summary, *profile.advice()]}
 
 
-def _write(profile: Profile, folder: Path) -> None:
+def _write_profile(profile: Profile, folder: Path) -> None:
     for name, content in profile_files(profile).items():
         write_whole(folder / name, content)
 
 
-def _profile_here(config: ExperimentConfig, plan: Plan, folder: Path, console: Console) -> None:
-    """Profile a model that runs in this process. A first run keeps imports out of the reports."""
+def _profile_in_process(
+    config: ExperimentConfig, plan: Plan, folder: Path, console: Console
+) -> None:
+    """Profile a model that runs in this process. A warm-up run keeps imports out of the reports."""
     spec = replace(plan.runs[0].spec.resolved(), partitions=1)
     passes = {"warming up": spec}
     passes |= {f"profiling {kind}": with_profiler(spec, kind) for kind in PROFILERS}

@@ -1,18 +1,19 @@
-"""The commands `reconcile` and `publish`: bring Prefect, MLflow and abandoned experiments up to date.
+"""The commands `reconcile` and `publish`: update Prefect, MLflow and abandoned experiments.
 
-A killed process cannot tell anyone that it has ended. The ledger is the truth, and `find_repairs`
-compares everything else with it:
+A killed process cannot report that it has ended. The ledger is the source of truth, and
+`find_repairs` compares everything else with it:
 
-- An experiment is *abandoned* if the ledger calls it running and no process works on it. If it came
-  from a deployment, its flow run is scheduled again for Prefect's worker. Otherwise it is resumed here.
-  If somebody has cancelled its flow run, it is only marked as interrupted.
-- A flow run that Prefect still has as open gets the state that follows from the ledger.
-- Ended runs that MLflow lacks are published.
+- An experiment is *abandoned* if the ledger marks it as running but no process is working on it. If
+  it came from a deployment, its flow run is scheduled again for Prefect's worker. Otherwise it is
+  resumed in this process. If its flow run was cancelled, the experiment is only marked as
+  interrupted.
+- A flow run that is still open in Prefect is set to the state that follows from the ledger.
+- Ended runs that are missing from MLflow are published.
 
 `repair` then carries out each `Repair`, and all hash chains are verified at the end.
 
-`publish` starts no flow, because it must work without the model, and while another command extends the
-experiment.
+`publish` starts no Prefect flow, because it must work without the model, and while another command
+extends the experiment.
 """
 
 from __future__ import annotations
@@ -89,7 +90,7 @@ DONE: dict[Action, str] = {
 
 @dataclass(frozen=True)
 class Repair:
-    """Something that differs from the ledger, and what to do about it."""
+    """A discrepancy with the ledger, and the action that corrects it."""
 
     experiment: str
     found: str
@@ -104,9 +105,14 @@ def find_repairs(
     grace_seconds: float = GRACE_SECONDS,
     was_cancelled: Callable[[str], bool] = lambda _: False,
 ) -> list[Repair]:
-    """Return what to do about Prefect's records, then about the experiments of a workspace.
+    """Return the repairs for Prefect's flow runs, followed by those for the experiments.
 
-    An experiment whose flow somebody has cancelled is not started again.
+    Args:
+        ledger: The ledger of the workspace.
+        records: Prefect's records of the flow runs to check.
+        grace_seconds: Flow runs that entered their state more recently than this are skipped.
+        was_cancelled: Takes an experiment's name, and returns whether its flow run was cancelled. A
+            cancelled experiment is not started again.
     """
     experiments = ledger.experiments()
     states = {e.name: state_of(ledger, e) for e in experiments}
@@ -127,8 +133,8 @@ def find_repairs(
             action = "scheduled"
             scheduled.add(name)
         if action != "crashed" or record.state != "CRASHED":
-            found = f"{record.state} in Prefect, {state} in the ledger"
-            repairs.append(Repair(name, found, action, record))
+            discrepancy = f"{record.state} in Prefect, {state} in the ledger"
+            repairs.append(Repair(name, discrepancy, action, record))
     for experiment in experiments:
         state = states[experiment.name]
         if state == State.ABANDONED and was_cancelled(experiment.name):
@@ -142,7 +148,10 @@ def find_repairs(
 
 
 def _experiment_of(parameters: dict[str, Any]) -> str | None:
-    """Return the name of a flow run's experiment, or None if its parameters are of another version."""
+    """Return the name of a flow run's experiment.
+
+    Return None if the parameters cannot be read, because another release wrote them.
+    """
     if isinstance(name := parameters.get("name"), str):
         return name
     try:
@@ -158,7 +167,7 @@ def _unpublished(ledger: Ledger, name: str) -> int:
 
 
 def _broken_chains(ledger: Ledger) -> list[Break]:
-    """Verify every attempt that an experiment uses, once, and a part of them at a time."""
+    """Verify each attempt that any experiment uses. Attempts are read in chunks, and only once."""
     seen: set[int] = set()
     broken: dict[int, Break] = {}
     for experiment in ledger.experiments():
@@ -169,7 +178,7 @@ def _broken_chains(ledger: Ledger) -> list[Break]:
 
 
 def repair(found: Repair, folder: Path, console: Console) -> str:
-    """Carry out a repair; return its result for the table."""
+    """Carry out the repair `found` in the workspace `folder`, and return the result to print."""
     if found.record is not None:
         from quorumlab.tasks.prefect.flow_run_states import correct
 
@@ -189,7 +198,7 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
             launch_experiment(config, points, execute=False, console=console)
     except RunFailed as error:
         done = f"{done}: {error}"
-    except (UserError, ServiceUnavailable, LedgerFailed) as error:  # of this experiment alone
+    except (UserError, ServiceUnavailable, LedgerFailed) as error:  # go on with other repairs
         return str(error)
     with opened(folder) as (_, ledger):
         has_failed = found.action == "publish" and _unpublished(ledger, found.experiment)
@@ -203,9 +212,13 @@ def reconcile_workspace(
     dry_run: bool = False,
     grace_seconds: float = GRACE_SECONDS,
 ) -> bool:
-    """Repair a workspace and verify all hash chains; return whether everything is right.
+    """Repair a workspace, verify all hash chains, and return whether no problem remains.
 
-    Flow runs that have been in their state for less than `grace_seconds` are left alone.
+    Args:
+        folder: The workspace folder.
+        console: Where to print.
+        dry_run: Only list the repairs. They do not count as remaining problems.
+        grace_seconds: Flow runs that entered their state more recently than this are skipped.
 
     Raises:
         WorkspaceError: there is no such workspace.
@@ -230,24 +243,24 @@ def reconcile_workspace(
     if repairs:
         headings = ("experiment", "found", "would be" if dry_run else "done")
         table = Table(*headings, box=SIMPLE_HEAD, pad_edge=False)
-        for each, text in zip(repairs, done, strict=True):
-            table.add_row(each.experiment, each.found, escape(text))
+        for planned_repair, text in zip(repairs, done, strict=True):
+            table.add_row(planned_repair.experiment, planned_repair.found, escape(text))
         console.print(table)
     with opened(folder) as (_, ledger):
         names = {r.experiment for r in repairs if r.record is None and not dry_run}
-        left = [r for r in find_repairs(ledger, []) if r.experiment in names]
-        wrong = [f"{r.experiment}: {r.found}" for r in left]
+        remaining = [r for r in find_repairs(ledger, []) if r.experiment in names]
+        problems = [f"{r.experiment}: {r.found}" for r in remaining]
         broken = _broken_chains(ledger)
-        wrong += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
-    for text in wrong:
+        problems += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
+    for text in problems:
         console.print(f"[red]wrong:[/] {escape(text)}")
-    if not repairs and not wrong:
+    if not repairs and not problems:
         console.print("[green]nothing to repair[/]: states, publication and hash chains are right")
-    return not wrong
+    return not problems
 
 
 def _prefect_records(folder: Path) -> list[Record] | None:
-    """Return Prefect's records; None without a server that outlives commands."""
+    """Return Prefect's records of open flow runs, or None if there is no persistent server."""
     use_services(folder)
     prepare_environment(folder)
     from prefect.settings import get_current_settings
@@ -263,15 +276,20 @@ def _prefect_records(folder: Path) -> list[Record] | None:
     except ServiceUnavailable:
         if os.environ.get("PREFECT_API_URL"):
             raise
-        return None  # only Prefect's profile names it, and `run` does without it too
+        return None  # the address comes only from Prefect's profile, which `run` then ignores too
     is_own = get_current_settings().api.url == address_of(folder, PREFECT)
     return open_records(folder, is_own_server=is_own)
 
 
 def publish_experiments(folder: Path, name: str | None, to: str | None, console: Console) -> None:
-    """Publish one experiment, or all that are not published; nothing is executed again.
+    """Publish one experiment, or all unpublished experiments. No run is executed again.
 
-    The address `to` of an MLflow server replaces the experiment's, or the workspace's own.
+    Args:
+        folder: The workspace folder.
+        name: The name of the experiment. If None, publish all that have unpublished runs.
+        to: The address of an MLflow server, which replaces the experiment's tracking address or the
+            workspace's local MLflow.
+        console: Where to print.
 
     Raises:
         UserError: there is no such experiment, or it has not ended.
@@ -280,7 +298,11 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
     with opened(folder) as (_, ledger):
         if name is None:
             ended = [e.name for e in ledger.experiments() if e.state in ENDED]
-            chosen = [each for each in ended if _unpublished(ledger, each)]
+            chosen = [
+                experiment_name
+                for experiment_name in ended
+                if _unpublished(ledger, experiment_name)
+            ]
         else:
             experiment = find_experiment(ledger, name)
             if experiment.state not in ENDED:
@@ -288,15 +310,15 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
             chosen = [name]
     if not chosen:
         console.print("nothing to publish")
-    for each in chosen:
-        _publish(folder, each, to, console)
+    for experiment_name in chosen:
+        _publish(folder, experiment_name, to, console)
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
-        kept = tracking.model_dump(exclude={"caller"})  # its run is in another store
+        kept = tracking.model_dump(exclude={"caller"})  # the caller's run is in another store
         tracking = TrackingConfig(**kept | {"kind": "mlflow_server", "uri": to})
     tracking_address(tracking, config.workspace)
     output = config.output.model_copy(update={"tables": True, "plots": True})
@@ -307,7 +329,7 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
         raise UserError(f"{name} is running again: publish it when it has ended")
     if outcome.publication is None:
         raise ServiceUnavailable(f"{name} is not published: MLflow does not answer, see above")
-    with opened(folder) as (_, ledger):  # later commands look for it in the same place
+    with opened(folder) as (_, ledger):  # store the address for later commands
         stored = find_experiment(ledger, name).config
         changed = {key: section.model_dump(mode="json") for key, section in changes.items()}
         ledger.set_experiment(name, config=stored | changed)

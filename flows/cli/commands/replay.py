@@ -1,16 +1,18 @@
 """The command `replay`: execute a stored run again, to check it or to restore it.
 
-A run is named by the start of its key. Several experiments may use it (a `Use` each), with different
-attempts or horizons. The *head* is the last hash of a run's chain, and covers all its steps.
+A run is identified by a prefix of its key. Several experiments may use the same run, with different
+attempts or horizons, and a `Use` pairs the run with one of those experiments. The *head* is the
+last hash of a run's chain, and covers all of the run's steps.
 
-- If an attempt is damaged, `_restore` simulates it again. The new rows replace the damaged ones only
-  if they lead to the stored heads, so a restoration never changes a finished result.
-- Otherwise `_compare` simulates each result again, and `sim_core/runs/same_run.py` compares heads and
-  tables without a tolerance. An earlier release may have hashed the same steps in another way, so its
-  runs also agree if all their results are the same.
+- If an attempt is damaged, `_restore` simulates it again. The new rows replace the damaged rows
+  only if they lead to the stored heads, so a restoration never changes a finished result.
+- Otherwise `_compare` simulates each result again, and `sim_core/runs/same_run.py` compares heads
+  and tables without a tolerance. An earlier release may have hashed the same steps differently, so
+  a run from such a release also passes if all its results are the same.
 
-A replay that gets the stored head also brings back damaged tables, and outputs that the user's folder
-lacks. `replay_script.py` and `replay_debug.py` have the options `--script` and `--pdb`.
+A replay that reproduces the stored head also restores damaged tables, and outputs that are missing
+from the user's folder. `replay_script.py` and `replay_debug.py` implement the options `--script`
+and `--pdb`.
 """
 
 from __future__ import annotations
@@ -62,25 +64,31 @@ from quorumlab.tasks.execution.failures import can_debug
 from quorumlab.tasks.plan import renewed
 
 Use = tuple[Experiment, RunRow]
-"""A run in an experiment."""
+"""An experiment, and a run as that experiment uses it."""
 
 
 def replay_run(folder: Path, start: str, console: Console) -> bool:
-    """Execute one run again from its record; return whether it gives the same numbers.
+    """Execute a stored run again, and return whether it gives the same numbers.
 
-    A damaged run is restored if it gets its stored hashes. Outputs are delivered if they are missing.
+    A damaged run is restored if the replay reproduces its stored hashes. Missing output files are
+    delivered again.
+
+    Args:
+        folder: The workspace folder.
+        start: A prefix of the run's key.
+        console: Where to print.
 
     Raises:
-        UserError: no run, or several, begin with `start`.
+        UserError: `start` matches no run, or more than one.
     """
     with opened(folder) as (_, ledger):
-        every = uses_of(ledger, start)
+        all_uses = uses_of(ledger, start)
         attempts = dict[int, list[Use]]()
-        for use in every:
+        for use in all_uses:
             attempts.setdefault(use[1].id, []).append(use)
         damaged = [uses for uses in attempts.values() if _is_damaged(ledger, [r for _, r in uses])]
         verdicts = [_restore(ledger, uses, console) for uses in damaged]
-        chosen = [] if damaged else _to_compare(every)
+        chosen = [] if damaged else _uses_to_compare(all_uses)
         for experiment, row in chosen:
             if len(chosen) > 1:
                 console.print(f"in {experiment.name}:")
@@ -88,10 +96,11 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
     return all(verdicts)
 
 
-def _to_compare(uses: Sequence[Use]) -> list[Use]:
-    """Return the longest result of each attempt, and then the run without one if that is longer.
+def _uses_to_compare(uses: Sequence[Use]) -> list[Use]:
+    """Return the longest result of each attempt, plus the longest use if that has no result.
 
-    A shorter result counts too if it has tables, which are not part of the longer one's.
+    A shorter result is included too if it has tables, because the longer result's tables do not
+    contain them.
     """
     results = {
         (row.id, row.horizon if descriptions(row.details) else None): (experiment, row)
@@ -109,8 +118,10 @@ def _is_damaged(ledger: Ledger, rows: Sequence[RunRow]) -> bool:
     return not all(validate_runs(ledger, [row]).success for row in results.values())
 
 
-def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console) -> RunSpec:
-    """Return a run as it was simulated, but without a time limit."""
+def _prepare_replay(
+    spec: RunSpec, experiment: Experiment, row: RunRow, console: Console
+) -> RunSpec:
+    """Return the specification with which a run was simulated, but without a time limit."""
     spec = replace(spec, max_seconds=math.inf)
     if row.detail in DETAILS:
         spec = replace(spec, detail=row.detail)
@@ -120,9 +131,10 @@ def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console)
         spec.model.check(spec.resolved().config)
     say_what_is_shared(spec.config, "the replay", console)
     if not row.has_result and can_debug(spec.config):
-        today = f"quorumlab replay {row.run_key[:12]} --pdb"
+        debug_command = f"quorumlab replay {row.run_key[:12]} --pdb"
         console.print(
-            f"it uses your files as they were for {experiment.name}. For today's: {today}",
+            f"the replay uses your files as they were for {experiment.name}. "
+            f"To use your current files: {debug_command}",
             soft_wrap=True,
         )
     return spec
@@ -134,7 +146,7 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     spec = (
         as_today(ledger, experiment, row) if is_older else spec_of(ledger, key, [experiment.name])
     )
-    spec = _ready(spec, experiment, row, console)
+    spec = _prepare_replay(spec, experiment, row, console)
     with console.status("replaying"):
         (last,) = deque(simulate(spec), maxlen=1)
     head = last.head.hex()
@@ -143,20 +155,22 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     _show_heads(key, head, row.ledger_head, console)
     if not row.has_result:
         console.print(f"its result is not stored; {_how_to_store(experiment)}")
-    is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
-    own = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
-    old = replace(RunContent.of_result(row.summary or {}, row.details, own), head=row.ledger_head)
+    lacks_binding = has_no_binding(experiment.config)  # this release may then detect more metrics
+    run_folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    old = replace(
+        RunContent.of_result(row.summary or {}, row.details, run_folder), head=row.ledger_head
+    )
     new = _content_of(last)
-    if is_read_anew:  # release 0.1.0 did not store which results were infinite
+    if lacks_binding:  # release 0.1.0 did not store which results were infinite
         old = replace(old, results=row.summary or {})
         new = replace(new, results=last.metrics)
-    found = compare_contents(old, new, old_is_stored=True)
-    agrees = found.is_same(Part.HEAD)
-    if not row.summary and found.differing(Part.RESULT):  # its categories, which no head covers
+    comparison = compare_contents(old, new, old_is_stored=True)
+    agrees = comparison.is_same(Part.HEAD)
+    if not row.summary and comparison.differing(Part.RESULT):  # the head does not cover categories
         agrees = False
-    if not agrees and (is_older or is_read_anew):
-        agrees = _has_same_results(found, console)
-    agrees = _has_same_tables(found, own, row, last, console) and agrees
+    if not agrees and (is_older or lacks_binding):
+        agrees = _has_same_results(comparison, console)
+    agrees = _has_same_tables(comparison, run_folder, row, last, console) and agrees
     if row.has_result and not agrees:
         console.print("the replay is different. The stored result stays as it is")
     if agrees and may_have_twin_streams(experiment.config):
@@ -167,30 +181,33 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
 
 
 def _restore(ledger: Ledger, uses: Sequence[Use], console: Console) -> bool:
-    """Simulate each result of a damaged attempt, and mend it if all get their stored hashes."""
+    """Simulate each result of a damaged attempt, and restore the attempt if all heads match."""
     experiment, row = max(uses, key=lambda use: (use[1].state in WITH_RESULT, use[1].horizon))
     key = row.run_key
     stored = horizons_in_use(ledger, row.id)
     if not stored:
         give_up(ledger, row.id)
         console.print(
-            f"run {key[:12]} is damaged and has no result. To simulate it anew: "
+            f"run {key[:12]} is damaged and has no result. To simulate it again: "
             f"quorumlab resume {experiment.name}"
         )
         return False
-    spec = _ready(spec_of(ledger, key, [experiment.name]), experiment, row, console)
+    spec = _prepare_replay(spec_of(ledger, key, [experiment.name]), experiment, row, console)
     results: list[Segment] = []
     for horizon, heads in sorted(stored.items()):
         simulation = spec.config.simulation.model_copy(update={"steps": horizon})
-        own = replace(spec, config=spec.config.model_copy(update={"simulation": simulation}))
+        horizon_spec = replace(
+            spec, config=spec.config.model_copy(update={"simulation": simulation})
+        )
         with console.status("replaying"):
-            steps = [replace(segment, checkpoint=None) for segment in simulate(own)]
+            steps = [replace(segment, checkpoint=None) for segment in simulate(horizon_spec)]
         results.append(steps[-1])
         if (head := steps[-1].head.hex()) not in heads:
             _show_heads(key, head, min(heads, key=str), console)
             console.print(
                 "the replay is different, so the damaged run is not restored. To leave it out: "
-                f"quorumlab resume {experiment.name}. Another experiment.name then simulates it anew"
+                f"quorumlab resume {experiment.name}. To simulate it again afterwards, use another "
+                "experiment.name"
             )
             return False
     restore(ledger, row.id, spec, steps, results)
@@ -217,22 +234,26 @@ def _how_to_store(experiment: Experiment) -> str:
 
 
 def find_run(ledger: Ledger, start: str) -> Use:
-    """Return a run in the experiment where it is longest. One in which it has ended is preferred.
+    """Return the run whose key begins with `start`, in the experiment where the run is longest.
+
+    Experiments in which the run has ended are preferred.
 
     Raises:
-        UserError: no run, or several, begin with `start`.
+        UserError: `start` matches no run, or more than one.
     """
     return uses_of(ledger, start)[-1]
 
 
 def uses_of(ledger: Ledger, start: str) -> list[Use]:
-    """Return a run in each of its experiments. The use that `find_run` prefers comes last."""
+    """Return every use of the run whose key begins with `start`. `find_run` takes the last use."""
     if len(keys := keys_that_begin_with(ledger, start)) != 1:
         raise UserError(
             f"{len(keys)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
         )
     uses = [
-        (each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name, keys=keys)
+        (experiment, row)
+        for experiment in ledger.experiments()
+        for row in ledger.runs_of(experiment.name, keys=keys)
     ]
     return sorted(uses, key=lambda use: (use[1].state in ENDED, use[1].horizon, use[1].has_result))
 
@@ -241,8 +262,8 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     """Return a stored run as this release would plan it, but with its stored key."""
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
-    asked = stored_round(points, [row], is_sample=method_of(config).traits.is_sample)
-    plan = plan_runs(*renewed(config, points), asked.counts, asked.draws, asked.first)
+    run_round = stored_round(points, [row], is_sample=method_of(config).traits.is_sample)
+    plan = plan_runs(*renewed(config, points), run_round.counts, run_round.draws, run_round.first)
     return replace(plan.runs[-1].spec, run_key=row.run_key)
 
 
@@ -251,16 +272,16 @@ def _content_of(last: Segment) -> RunContent:
     return replace(content, head=last.head.hex())
 
 
-def _has_same_results(found: RunComparison, console: Console) -> bool:
-    """Judge a run by its results alone, because the release that stored it may have hashed differently."""
-    names = [each.name for each in found.differing(Part.RESULT)]
-    if found.is_same(Part.RESULT):
+def _has_same_results(comparison: RunComparison, console: Console) -> bool:
+    """Compare only the results of a run, because an earlier release may have hashed differently."""
+    names = [difference.name for difference in comparison.differing(Part.RESULT)]
+    if comparison.is_same(Part.RESULT):
         console.print(
             "its results are the same; an earlier version hashed its steps in another way"
         )
         return True
     console.print(
-        f"it was simulated by an earlier version, and today's differs in {listed(names) or 'its steps'}. "
+        f"it was simulated by an earlier version, and the replay differs in {listed(names) or 'its steps'}. "
         "To repeat it exactly, use the commit and packages that summary.json names",
         markup=False,
     )
@@ -268,10 +289,13 @@ def _has_same_results(found: RunComparison, console: Console) -> bool:
 
 
 def _has_same_tables(
-    found: RunComparison, folder: Path, row: RunRow, last: Segment, console: Console
+    comparison: RunComparison, folder: Path, row: RunRow, last: Segment, console: Console
 ) -> bool:
-    """Say which tables differ. Their columns may show a harmless cause, such as the time of day."""
-    names = [each.name for each in found.differing(Part.TABLE)]
+    """Return whether all tables match, and print the tables and columns that differ.
+
+    The column names may reveal a harmless cause, such as the time of day.
+    """
+    names = [difference.name for difference in comparison.differing(Part.TABLE)]
     if not names:
         return True
     damaged = damaged_tables(folder, row.details)
@@ -287,8 +311,10 @@ def _has_same_tables(
 
 def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
     """Restore damaged tables, and deliver the outputs that the user's folder lacks."""
-    own = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
-    tables = damaged_tables(own, row.details).keys() - differing_tables(row.details, last.details)
+    run_folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    tables = damaged_tables(run_folder, row.details).keys() - differing_tables(
+        row.details, last.details
+    )
     if not (last.outputs or tables) or not os.access(ledger.workspace, os.W_OK):
         return
     with (
@@ -302,25 +328,25 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
         kept = files.keep(last, row.attempt, sender)
         for name in sorted(tables):
             file = table_file(name, descriptions(row.details))
-            write_whole(own / file, StoredFile(kept, file).read_bytes())
+            write_whole(run_folder / file, StoredFile(kept, file).read_bytes())
             console.print(f"the table {name} is restored", markup=False)
         if last.outputs is not None:
             delivery.deliver_missing(kept.name, last.outputs, kept)
 
 
 def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:
-    """Tell whether a run from before 0.3.0 has drawn from generators that had the same seed."""
+    """Print whether a run from before 0.3.0 was affected by generators that shared one seed."""
     with console.status("replaying with a seed for each generator"):
         (last,) = deque(simulate(spec), maxlen=1)
-    found = compare_contents(_content_of(stored), _content_of(last), old_is_stored=True)
-    if found.is_same(Part.HEAD):
+    comparison = compare_contents(_content_of(stored), _content_of(last), old_is_stored=True)
+    if comparison.is_same(Part.HEAD):
         console.print(
             "with a seed for each generator it gives the same numbers: it is not affected"
         )
         return
     changes = [
-        f"{each.name} {_number(each.old)} -> {_number(each.new)}"
-        for each in found.differing(Part.RESULT)
+        f"{difference.name} {_format_number(difference.old)} -> {_format_number(difference.new)}"
+        for difference in comparison.differing(Part.RESULT)
     ]
     console.print(
         f"with a seed for each generator it gives other numbers ({listed(changes) or 'in its steps'}), "
@@ -329,5 +355,5 @@ def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> N
     )
 
 
-def _number(value: float | str | None) -> str:
+def _format_number(value: float | str | None) -> str:
     return f"{value:.4g}" if isinstance(value, float | int) else "undefined"

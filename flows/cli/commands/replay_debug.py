@@ -1,7 +1,7 @@
-"""`replay --pdb`: a stored run's parameters and seed, with today's files, under the debugger.
+"""`replay --pdb`: debug the current files with the parameters and seed of a stored run.
 
-It takes today's files because a breakpoint is added after the failure. The option is not called
-`--debug`, which shows quorumlab's own tracebacks.
+The current files are used because users add breakpoints after the failure. The option is not called
+`--debug`, because that option shows quorumlab's tracebacks.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ DEBUGGER = Path(__file__).with_name("debugger.py")
 
 
 class _WithoutResults(MainFunction):
-    """Runs the model, and prints none of its numbers."""
+    """Generates a script that runs the model without printing its results."""
 
     def _report(self, places: list[str], length: str = "") -> Lines:
         del places, length
@@ -53,10 +53,19 @@ class _WithoutResults(MainFunction):
 
 
 def debug_run(folder: Path, start: str, console: Console) -> bool:
-    """Repeat a run in a private copy of the project, and store nothing. Return whether it ends well.
+    """Repeat a run under the debugger, in a private copy of the project. Nothing is stored.
+
+    Args:
+        folder: The workspace folder.
+        start: A prefix of the run's key.
+        console: Where to print.
+
+    Returns:
+        Whether the run ended without an error.
 
     Raises:
-        UserError: there is no such run, or its model is not a user's in Python, or cannot be loaded.
+        UserError: the run does not exist, or its model is not a user's Python model or cannot be
+            loaded.
     """
     with opened(folder) as (workspace, ledger):
         experiment, row = find_run(ledger, start)
@@ -68,9 +77,9 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
             f"--pdb is for your own models in Python. For this run, see: quorumlab logs {row.run_key[:12]}"
         )
     store = VersionStore(workspace.folder)
-    then = store.version(stored.frozen)
-    with chdir(store.start_of(then)), planning_cache(workspace.folder):
-        settings = _with_todays_files(stored, workspace.folder)
+    stored_version = store.version(stored.frozen)
+    with chdir(store.start_of(stored_version)), planning_cache(workspace.folder):
+        settings = _with_current_files(stored, workspace.folder)
         loaded = loaded_model_of(settings)
     environment = (
         DEFAULTS
@@ -78,13 +87,13 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
         | stored.hydra.job.fixed(limits_numba=NUMBA_THREADS in loaded.fixed_variables)
     )
     request = prepared_request(settings, replicate, loaded)
-    found = Found([], mesa_seed=likely_mesa_seed(settings, replicate, loaded))
-    spelled = spelling(request, lambda each: loaded.ask(each, lambda: None))
-    script = written(_WithoutResults(settings, loaded, request, spelled, found, spec.steps))
-    changes = listed(file_differences(then, loaded.checkout.version))
-    about = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
-    about += f" with today's files: {changes}" if changes else " with today's files"
-    console.print(for_terminal(about))
+    detected = Found([], mesa_seed=likely_mesa_seed(settings, replicate, loaded))
+    spelled = spelling(request, lambda message: loaded.ask(message, lambda: None))
+    script = written(_WithoutResults(settings, loaded, request, spelled, detected, spec.steps))
+    changes = listed(file_differences(stored_version, loaded.checkout.version))
+    heading = f"run {row.run_key[:12]} ({label_of(experiment, row)}, seed {request['seed']})"
+    heading += f" with today's files: {changes}" if changes else " with today's files"
+    console.print(for_terminal(heading))
     say_what_is_shared(settings, "the debugger", console)
     console.print(f"paths below {loaded.checkout.top} are in that copy", style="dim", markup=False)
     loaded.end_process()  # the model's import may hold a lock that the debugged run needs
@@ -98,10 +107,11 @@ def debug_run(folder: Path, start: str, console: Console) -> bool:
     return exit_code == 0
 
 
-def _with_todays_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:
-    """Return settings with a version of today's files.
+def _with_current_files(stored: ExternalSettings, workspace: Path) -> ExternalSettings:
+    """Return the settings with a new version that is made from the current files.
 
-    The model's process only describes the model and has no terminal, so it must ignore `breakpoint()`.
+    The model's process is used only to inspect the model and has no terminal, so it must ignore
+    `breakpoint()`.
     """
     job = stored.hydra.job
     job = job.model_copy(update={"env_set": job.env_set | {"PYTHONBREAKPOINT": "0"}})
@@ -116,10 +126,10 @@ def _execute(script: str, loaded: LoadedModel, environment: dict[str, str]) -> i
     file = loaded.checkout.own_folder / "run.py"
     cwd = loaded.checkout.cwd
     file.write_text(script, "utf-8")
-    debugger = shutil.copy(DEBUGGER, file.parent)  # beside it, our inspect.py would hide Python's
+    debugger = shutil.copy(DEBUGGER, file.parent)  # here, inspect.py shadows the stdlib's
     command = [loaded.python or sys.executable, "-X", "faulthandler", debugger, str(file)]
-    before = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
+    previous_handler = signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the debugger
     try:
         return subprocess.call(command, cwd=cwd, env=environment | {"PWD": str(cwd)})  # noqa: S603
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)

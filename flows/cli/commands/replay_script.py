@@ -32,12 +32,17 @@ from quorumlab.sim_core.versions.version import File
 
 
 def script_of_run(folder: Path, start: str, console: Console) -> str:
-    """Return the script of a run, and say if the project is no longer what the run had.
+    """Return a script that repeats a run, and warn if the files it used have changed since.
 
-    For a run that has failed, the script repeats the failure.
+    For a failed run, the script repeats the failure.
+
+    Args:
+        folder: The workspace folder.
+        start: A prefix of the run's key.
+        console: Where to print the warning.
 
     Raises:
-        UserError: there is no such run, or it is not of a user's model.
+        UserError: the run does not exist, or does not belong to a user's model.
     """
     with opened(folder) as (_, ledger):
         experiment, row = find_run(ledger, start)
@@ -64,15 +69,15 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
     settings = with_binding(settings, loaded)
     names = [own_name(name) for name in example.summary or ()]
     if has_no_binding(experiment.config) or not row.has_result:
-        found = Found(names, "any", likely_mesa_seed(settings, replicate, loaded))
+        detected = Found(names, "any", likely_mesa_seed(settings, replicate, loaded))
     else:
-        found = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
-    _say_what_has_changed(loaded, row, console)
+        detected = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
+    _warn_of_changed_files(loaded, row, console)
     return script_of(
         settings,
         replicate,
         loaded,
-        found,
+        detected,
         lambda request: loaded.ask(request, lambda: None),
         steps=spec.steps,
         is_for_user=True,
@@ -89,7 +94,7 @@ def _is_same(path: Path, file: File) -> bool:
     return fingerprint(path) == file.meaning
 
 
-def _say_what_has_changed(loaded: LoadedModel, row: RunRow, console: Console) -> None:
+def _warn_of_changed_files(loaded: LoadedModel, row: RunRow, console: Console) -> None:
     version = loaded.checkout.version
     root = loaded.checkout.project
     use = Use.of(row.details.get("used", {}))

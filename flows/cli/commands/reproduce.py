@@ -1,23 +1,27 @@
 """The `reproduce` command: unpack an archive, verify it, and repeat its runs.
 
-It answers two questions. *Verifying* asks whether the stored results are intact, and executes none of
-the author's source code. *Repeating* asks whether the model gives those results on this machine.
+The command answers two questions. *Verifying* checks whether the stored results are intact, and
+executes none of the author's source code. *Repeating* checks whether the model gives those results
+on this machine.
 
 1. `flows/archive/container.py` checks names, sizes and checksums, and unpacks the archive. A folder
-   that has this archive already is used again, and files that were changed in it are named.
-2. `_faults` recomputes the key and the hash chain of every run, and compares `runs.parquet`, from which
-   readers take the numbers, with the ledger. It compares only the ids of the runs and the numeric
-   columns that both have. An experiment without that file passes. With a fault or with `--no-run`, the
-   command ends here.
-3. It lists what it will execute, and asks for consent. The list comes from the ledger, because the
-   README and the visible files need not be what runs.
-4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded libraries.
-5. `flows/archive/repeating.py` repeats about 20 finished runs of each experiment, or all with `--all`.
-6. The figures that a study names are drawn again from the stored runs, into `redrawn/`.
+   that already contains this archive is reused, and any files changed in it are listed.
+2. `_find_faults` recomputes the key and the hash chain of every run. It also compares the ledger
+   with `runs.parquet`, from which readers take the numbers. Only the run IDs and the numeric
+   columns that both have are compared, and an experiment without that file passes. The command ends
+   here if there is a fault, or with `--no-run`.
+3. The command lists the code that it will execute, and asks for consent. The list comes from the
+   ledger, because the README and the visible files may differ from the code that runs.
+4. With `--install`, `flows/archive/environment.py` builds an environment with the recorded
+   libraries.
+5. `flows/archive/repeating.py` repeats about 20 finished runs of each experiment, or all with
+   `--all`.
+6. The figures that a study defines are drawn again from the stored runs, into `redrawn/`.
 
-The last line gives the worst answer of any run, such as `identical: all 24 repeated runs`. The exit
-code is 1 if that answer is `different`, or if step 2 found a fault. An author can make up results
-together with their hashes and checksums, so only step 5 shows that the model really gives them.
+The last line reports the worst outcome of any run, such as `identical: all 24 repeated runs`. The
+exit code is 1 if that outcome is `different`, or if step 2 found a fault. An author can make up
+results together with their hashes and checksums, so only step 5 shows that the model really
+produces the results.
 """
 
 from __future__ import annotations
@@ -77,55 +81,76 @@ def reproduce_archive(
 ) -> bool:
     """Unpack an archive as a project and repeat its runs. Return False if anything is different.
 
+    Args:
+        file: The archive.
+        folder: A new or empty folder, or a folder in which this archive is already unpacked.
+        console: Where to print.
+        every_run: Repeat every finished run instead of a sample.
+        install: First install the recorded libraries in a new environment.
+        python: The Python interpreter or environment for the model.
+        yes: Run the archive's code without asking.
+        no_run: Only unpack and verify.
+        max_megabytes: The largest unpacked size that is accepted.
+
     Raises:
-        UserError: the archive is refused, the folder is in use, consent is missing, or the model cannot run.
+        UserError: the archive is rejected, the folder is in use, the user does not consent, or the
+            model cannot run.
     """
     if sum(map(bool, (install, python, no_run))) > 1:
         raise UserError("pass only one of --install, --python and --no-run")
-    say = partial(_say, console)
-    chosen = None if python is None else str(interpreter(python))
+    print_line = partial(_print_line, console)
+    model_python = None if python is None else str(interpreter(python))
     with container.checked(file, max_megabytes) as (archive, manifest):
         _unpack(archive, folder)
         changed = container.changed_in(archive, folder)
     state = f"changed since it was unpacked: {listed(changed)}" if changed else "checksums match"
-    say(f"{folder}: {listed(manifest.experiments)}, archived on {manifest.created}; {state}")
-    for name, why in manifest.left_out.items():
-        say(f"not in the archive: {name} ({why})")
+    print_line(f"{folder}: {listed(manifest.experiments)}, archived on {manifest.created}; {state}")
+    for name, reason in manifest.left_out.items():
+        print_line(f"not in the archive: {name} ({reason})")
     project = folder.resolve()
     with chdir(project), opened(project / WORKSPACE) as (_, ledger):
         experiments = [find_experiment(ledger, name) for name in manifest.experiments]
         with console.status("verifying the stored results"):
-            faults = [text for each in experiments for text in _faults(ledger, each)]
+            faults = [
+                text for experiment in experiments for text in _find_faults(ledger, experiment)
+            ]
         for text in faults[:MAX_SHOWN]:
-            say(text)
+            print_line(text)
         if faults:
-            say("different: the stored results have been changed. Nothing was run", "bold red")
+            print_line(
+                "different: the stored results have been changed. Nothing was run", "bold red"
+            )
         elif no_run:
-            what = "the runs in the ledger" if changed else "the stored results"
-            say(f"verified: {what} are intact. Nothing was run", "bold green")
+            subject = "the runs in the ledger" if changed else "the stored results"
+            print_line(f"verified: {subject} are intact. Nothing was run", "bold green")
         if faults or no_run:
             return not faults
         requirements = project / UNPACKED / container.REQUIREMENTS
         pins = environment.pins_in(requirements)  # it refuses a bad file, also without --install
-        for line in _what_will_run(ledger, experiments, pins if install else []):
-            say(line)
+        for line in _describe_code_to_run(ledger, experiments, pins if install else []):
+            print_line(line)
         if not yes:
             _expect_consent(console, f"quorumlab reproduce {shlex.join(map(str, (file, folder)))}")
-        if install and any("program" in each.config for each in experiments):
-            environment.install(project, requirements, manifest.python, say)
-            chosen = environment.PYTHON
-        if chosen is not None:
-            experiments = [_with_python(ledger, each, chosen) for each in experiments]
-        found = [_repeated(ledger, each, console, every_run=every_run) for each in experiments]
-        for each in experiments:
-            _draw_again(ledger, each, folder, say)
-    return _conclude(found, manifest, console, may_install=not install)
+        if install and any("program" in experiment.config for experiment in experiments):
+            environment.install(project, requirements, manifest.python, print_line)
+            model_python = environment.PYTHON
+        if model_python is not None:
+            experiments = [
+                _with_python(ledger, experiment, model_python) for experiment in experiments
+            ]
+        repetitions = [
+            _repeat_experiment(ledger, experiment, console, every_run=every_run)
+            for experiment in experiments
+        ]
+        for experiment in experiments:
+            _redraw_figures(ledger, experiment, folder, print_line)
+    return _print_conclusion(repetitions, manifest, console, may_install=not install)
 
 
-def _draw_again(
-    ledger: Ledger, experiment: Experiment, folder: Path, say: Callable[[str], None]
+def _redraw_figures(
+    ledger: Ledger, experiment: Experiment, folder: Path, print_line: Callable[[str], None]
 ) -> None:
-    """Draw the figures that a study names from its verified runs. The author's own files stay."""
+    """Draw a study's figures again from its verified runs. The author's files are not changed."""
     if not readable_config(experiment).named_figures:
         return
     from quorumlab.tasks.report.pictures import write_pictures  # slow
@@ -135,16 +160,16 @@ def _draw_again(
     try:
         write_pictures(charts, place.absolute(), f"quorumlab experiment {experiment.name}")
     except FiguresFailed as error:
-        say(error.problem)
-    say(f"{experiment.name}: figures drawn again in {folder / place}")
+        print_line(error.problem)
+    print_line(f"{experiment.name}: figures drawn again in {folder / place}")
 
 
-def _say(console: Console, text: str, style: str = "") -> None:
+def _print_line(console: Console, text: str, style: str = "") -> None:
     console.print(for_terminal(text, style), soft_wrap=True)
 
 
 def _unpack(archive: ZipFile, folder: Path) -> None:
-    """Unpack an archive, unless the folder has it already."""
+    """Unpack an archive, unless the folder already contains it."""
     marks = {name: folder / UNPACKED / name for name in (MANIFEST, CHECKSUMS)}
     if all(path.is_file() and path.read_bytes() == archive.read(n) for n, path in marks.items()):
         return
@@ -154,8 +179,8 @@ def _unpack(archive: ZipFile, folder: Path) -> None:
         container.unpack(archive, new)
 
 
-def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
-    """Yield where the runs disagree with their hash chains, or their table with the runs."""
+def _find_faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
+    """Yield a message for each broken hash chain, and each mismatch with `runs.parquet`."""
     name = experiment.name
     for broken in verify_runs(ledger, ledger.runs_of(name)).values():
         yield f"{name}, run {broken.run_key[:12]}, step {broken.step}: {broken.message}"
@@ -167,7 +192,7 @@ def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     # and a run that had stored no seed showed its replicate instead.
     table = pd.read_parquet(file).drop(columns=["ledger_rows", "model_seed"], errors="ignore")
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
-        yield f"{name}: runs.parquet has other runs than the ledger"
+        yield f"{name}: runs.parquet and the ledger list different runs"
         return
     for column in runs.select_dtypes("number").columns.intersection(table.columns):
         try:
@@ -178,21 +203,26 @@ def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
             yield f"{name}: column {column} of runs.parquet differs from the ledger"
 
 
-def _what_will_run(
+def _describe_code_to_run(
     ledger: Ledger, experiments: Sequence[Experiment], pins: Sequence[str]
 ) -> Iterator[str]:
-    """Yield what the ledger will start, which need not be what the README says."""
+    """Yield lines that list the code to run according to the ledger, not the README."""
     yield "This runs code by the archive's author, with your rights:"
-    points = [(each.name, each.config | p["settings"]) for each in experiments for p in each.points]
+    points = [
+        (experiment.name, experiment.config | p["settings"])
+        for experiment in experiments
+        for p in experiment.points
+    ]
     lines = [_model_in_words(values) for _, values in points]
     store = VersionStore(ledger.workspace)
     for name, frozen in dict.fromkeys((name, values.get("frozen")) for name, values in points):
         if (version := version_of(ledger.workspace, {"frozen": frozen})) is not None:
             lines += [
-                f"{name} uses another {file} than the folder shows: {store.folder / 'files' / then.sha256}"
-                for file, then in version.files.items()
+                f"{name} uses a stored {file} that differs from the one in the folder: {store.folder / 'files' / stored_file.sha256}"
+                for file, stored_file in version.files.items()
                 for path in [store.root_of(version) / file]
-                if then.is_copied and not (path.is_file() and sha256_of_file(path) == then.sha256)
+                if stored_file.is_copied
+                and not (path.is_file() and sha256_of_file(path) == stored_file.sha256)
             ]
     yield from (f"  {line}" for line in dict.fromkeys(lines))
     if pins:
@@ -209,7 +239,7 @@ def _model_in_words(settings: Mapping[str, Any]) -> str:
 
 def _expect_consent(console: Console, command: str) -> None:
     answer = ""
-    with suppress(EOFError, OSError):  # nobody is there to ask
+    with suppress(EOFError, OSError):  # no input is available
         answer = console.input("Run it? [y/N] ", markup=False)
     if answer.strip().lower() not in ("y", "yes"):
         raise UserError(
@@ -224,7 +254,7 @@ def _with_python(ledger: Ledger, experiment: Experiment, python: str) -> Experim
     return find_experiment(ledger, experiment.name)
 
 
-def _repeated(
+def _repeat_experiment(
     ledger: Ledger, experiment: Experiment, console: Console, *, every_run: bool
 ) -> Repetition:
     name = experiment.name
@@ -232,60 +262,62 @@ def _repeated(
     finished = [row for row in stored if row.is_finished]
     rows = finished if every_run else sample_of(finished)
     if not rows:
-        _say(console, f"{name}: no run has a result to repeat")
+        _print_line(console, f"{name}: no run has a result to repeat")
         return Repetition([])
     if n_left_out := len(stored) - len(finished):
-        _say(
+        _print_line(
             console,
             f"{name}: no result to compare with for {n_left_out:,} of its {len(stored):,} runs. "
             "They are not repeated, so it is not checked whether they would succeed here",
             "yellow",
         )
-    more = " (--all repeats every finished run)" if len(rows) < len(finished) else ""
-    _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{more}", "dim")
+    hint = " (--all repeats every finished run)" if len(rows) < len(finished) else ""
+    _print_line(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{hint}", "dim")
     with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
         task = progress.add_task("", total=len(rows))
         try:
-            found = repeat(ledger, experiment, rows, partial(progress.advance, task))
+            repetition = repeat(ledger, experiment, rows, partial(progress.advance, task))
         except UserError as error:
             version = version_of(ledger.workspace, experiment.first_point)
             advice = ""
             if version and re.search("ModuleNotFoundError|ImportError|SyntaxError", str(error)):
                 python = version.libraries.get("python", "3")
-                advice = f"It ran in Python {python}. To get that and the recorded libraries, pass --install"
+                advice = f"It ran in Python {python}. To get that version and the recorded libraries, pass --install"
             reason = error.problem if error.code == "damaged-version" else error
             raise UserError(
                 f"{name} cannot be repeated here: {reason}. {advice}".strip()
             ) from error
-    counts = Counter(agreement for agreement, _, _ in found.runs)
+    counts = Counter(agreement for agreement, _, _ in repetition.runs)
     answers = ", ".join(f"{n:,} {kind!s}" for kind, n in sorted(counts.items()))
-    _say(console, f"{name}: {answers}")
-    for agreement, row, how in sorted(found.runs, key=lambda run: -run[0])[:MAX_SHOWN]:
+    _print_line(console, f"{name}: {answers}")
+    for agreement, row, details in sorted(repetition.runs, key=lambda run: -run[0])[:MAX_SHOWN]:
         if agreement:
-            _say(console, f"  run {row.run_key[:12]}: {how}")
-    return found
+            _print_line(console, f"  run {row.run_key[:12]}: {details}")
+    return repetition
 
 
-def _conclude(
-    found: Sequence[Repetition], manifest: Manifest, console: Console, *, may_install: bool
+def _print_conclusion(
+    repetitions: Sequence[Repetition], manifest: Manifest, console: Console, *, may_install: bool
 ) -> bool:
-    runs = [agreement for each in found for agreement, _, _ in each.runs]
+    runs = [agreement for repetition in repetitions for agreement, _, _ in repetition.runs]
     if not runs:
         raise UserError("the archive has no finished run to repeat")
     worst = max(runs)
-    libraries = list(dict.fromkeys(text for each in found for text in each.libraries))
-    _say(
+    libraries = list(
+        dict.fromkeys(text for repetition in repetitions for text in repetition.libraries)
+    )
+    _print_line(
         console,
         f"libraries that differ: {', '.join(libraries)}" if libraries else "libraries: as recorded",
     )
     if libraries and manifest.python and may_install:
-        why = "get the recorded ones" if worst else "add runs, which needs the recorded ones"
-        _say(console, f"To {why}, pass --install")
+        purpose = "get the recorded ones" if worst else "add runs, which needs the recorded ones"
+        _print_line(console, f"To {purpose}, pass --install")
     style = STYLES.get(worst, "bold green")
     count = (
         f"{runs.count(worst):,} of {len(runs):,}"
         if runs.count(worst) < len(runs)
         else f"all {len(runs):,}"
     )
-    _say(console, f"{worst!s}: {count} repeated runs", style)
+    _print_line(console, f"{worst!s}: {count} repeated runs", style)
     return worst != Agreement.DIFFERENT

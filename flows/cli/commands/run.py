@@ -1,13 +1,14 @@
-"""The commands `run` and `resume`, and what `optimise` and `calibrate` share with them.
+"""The commands `run` and `resume`, and the code that `optimise` and `calibrate` share with them.
 
-`run` passes a composed study to `flows.launch`. `resume` has no command to compose, so it takes the
-settings from the ledger:
+`run` passes a composed study to `flows.launch`. `resume` has no command line to compose a study
+from, so it reads the settings from the ledger:
 
-1. If SLURM still has the experiment, the job is shown, or submitted again.
-2. If the given keys are the sizes from before an unfinished extension, that extension is taken back.
-3. If nothing is left to simulate, the results are reported. No flow starts, because this must work
-   without the model, and while another command extends the experiment.
-4. Otherwise, the stored study gets the given keys (`extend`), and is launched like a new command.
+1. If the experiment still belongs to a SLURM job, the job is shown or submitted again.
+2. If the overrides restore the sizes from before an unfinished extension, that extension is undone.
+3. If nothing is left to simulate, the results are reported. No Prefect flow starts, because
+   reporting must work without the model, and while another command extends the experiment.
+4. Otherwise, the overrides are applied to the stored study (`extend.py`), which is then launched
+   like a new command.
 """
 
 from __future__ import annotations
@@ -69,10 +70,16 @@ def launch_experiment(
 ) -> None:
     """Check the configuration, then run the experiment and show its progress.
 
-    Without `execute`, the results in the ledger are validated, written and published.
+    Args:
+        config: The settings of the experiment.
+        points: The points to simulate.
+        execute: If false, simulate nothing. Only validate, write and publish the results that are
+            already in the ledger.
+        console: Where to print. Defaults to standard output.
+        may_ask: Whether the user may be prompted at a terminal.
 
     Raises:
-        UserError: before anything is started or written.
+        UserError: the settings cannot be used. Nothing has been started or written.
         RunFailed: a run failed or is invalid.
     """
     if not execute:
@@ -85,10 +92,15 @@ def launch_experiment(
 
 
 def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
-    """Run a study that chooses its runs. With a `document`, print that file, and the rest to stderr.
+    """Run an adaptive study, such as a search or a calibration.
+
+    Args:
+        config: The settings of the study.
+        document: The name of a JSON file in the experiment's folder. If given, that file is printed
+            to stdout, and all other output goes to stderr.
 
     Raises:
-        UserError: before anything is started or written.
+        UserError: the settings cannot be used. Nothing has been started or written.
         RunFailed: a run failed or is invalid.
     """
     name, failure = launch_study(
@@ -106,7 +118,7 @@ def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
 
 
 def show_report(name: str, config: ExperimentConfig, console: Console | None = None) -> Outcome:
-    """Write, publish and show the results that the ledger has. The model is not needed."""
+    """Write, publish and show the results stored in the ledger. The model is not needed."""
     prepare_environment(config.workspace)
     terminal = Terminal(console or Console(highlight=False))
     with terminal.display:
@@ -116,7 +128,15 @@ def show_report(name: str, config: ExperimentConfig, console: Console | None = N
 def resume_experiment(
     workspace: Path, name: str, console: Console | None = None, overrides: Sequence[str] = ()
 ) -> None:
-    """Continue or extend a stored experiment. If nothing is left to simulate, the model is not needed.
+    """Continue or extend a stored experiment.
+
+    If nothing is left to simulate, the model is not needed.
+
+    Args:
+        workspace: The workspace folder.
+        name: The name of the experiment.
+        console: Where to print. Defaults to standard output.
+        overrides: `KEY=VALUE` arguments, such as `experiment.replicates=20`.
 
     Raises:
         UserError: there is no such experiment, it cannot continue, or an override is refused.
@@ -124,7 +144,7 @@ def resume_experiment(
     """
     keys = read_keys(overrides)
     terminal = Terminal(console or Console(highlight=False))
-    if _resumes_a_job(workspace, name, keys, terminal.console):
+    if _resume_slurm_job(workspace, name, keys, terminal.console):
         return
     with accepting_snapshot(), opened(workspace) as (place, ledger):
         if not snapshot_to_read(place.database) and (sizes := take_back(ledger, name, keys)):
@@ -147,22 +167,28 @@ def resume_experiment(
         config = with_state_of_fit(config)
     if keys:
         config, points = extended(config, points, keys)
-        if config.output.command and (more := of_the_study(overrides)):
-            config = with_more_command(config, ["quorumlab", "resume", name, *more])
+        if config.output.command and (study_overrides := of_the_study(overrides)):
+            config = with_more_command(config, ["quorumlab", "resume", name, *study_overrides])
     if keys and is_unnamed:
-        # A name made from the settings stays with them, so that their command can be repeated.
+        # A generated name stays with the original settings, so that the original command can be
+        # repeated. The extended experiment gets a new name.
         config = with_name(config, None)
     launch_experiment(config, continuation_of(config).given_points(points), console=console)
 
 
-def _resumes_a_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
-    """Deal with an experiment that SLURM still has, or that its job has never entered in the ledger."""
+def _resume_slurm_job(workspace: Path, name: str, keys: dict[str, Any], console: Console) -> bool:
+    """Handle an experiment whose SLURM job is active, or ended before it reached the ledger.
+
+    Return True if the job was shown or submitted again, so that the caller has nothing left to do.
+    """
     if (job := next(iter(jobs_of(workspace, name)), None)) is None or job.progress.has_results:
         return False
     if job.is_active():
         show_job(job, console, is_new=True)
         if keys:
-            raise ExperimentConflict(f"{name} has a job. Wait for it or cancel it, then resume")
+            raise ExperimentConflict(
+                f"{name} has an active SLURM job. Wait for it or cancel it, then resume"
+            )
         return True
     if job.progress.name:
         return False
@@ -184,11 +210,18 @@ def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) 
         return False
     if stored.state in ENDED:
         return is_finished or method.is_complete(History(ledger, stored))
-    return not method.traits.is_adaptive and _are_own(stored, each_run(ledger, stored.name), config)
+    return not method.traits.is_adaptive and _results_match_settings(
+        stored, each_run(ledger, stored.name), config
+    )
 
 
-def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig) -> bool:
-    """Return whether results have an experiment's detail and files. Before 0.4.0, it took any."""
+def _results_match_settings(
+    experiment: Experiment, rows: Iterable[RunRow], config: ExperimentConfig
+) -> bool:
+    """Return whether the runs were made with the experiment's level of detail and its files.
+
+    Before 0.4.0, an experiment reused stored results without checking either.
+    """
     model = Provenance.of(stored_model(config.model))
     place = {"workspace": config.workspace}
     points = [experiment.config | point["settings"] | place for point in experiment.points]
@@ -199,13 +232,21 @@ def _are_own(experiment: Experiment, rows: Iterable[RunRow], config: ExperimentC
 
 
 def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
-    """Before a run of a user's model that delivers nothing, say where it can change files anyway."""
+    """Print which files a user's model can still change outside its private copy.
+
+    Commands whose runs deliver no output files call this before they start a run.
+
+    Args:
+        settings: The model's settings. Nothing is printed unless they refer to a stored version.
+        who: The subject of the printed sentence, such as "the dry run".
+        console: Where to print.
+    """
     values = settings.model_dump(mode="json")
     if "frozen" in values and (version := version_of(Path(values["workspace"]), values)):
         console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)
 
 
-if not TYPE_CHECKING:  # today's code must not rely on this
+if not TYPE_CHECKING:  # hidden from type checkers, so that new code cannot rely on it
 
     def __getattr__(name: str) -> object:
         return moved_member(__name__, name)

@@ -25,20 +25,25 @@ def report_sensitivity(
 ) -> None:
     """Print the sensitivity of metrics to each factor.
 
-    `metrics` defaults to the main metrics that are defined and vary.
+    Args:
+        folder: The workspace folder.
+        name: The name of the experiment.
+        metrics: The metrics to analyse. If empty, the main metrics that are defined and vary.
+        console: Where to print.
+        as_json: Print JSON instead of text and tables.
 
     Raises:
-        UserError: there is no such experiment, it has another design, runs are missing, or a metric
-            that was asked for is unknown or undefined in some run.
+        UserError: the experiment does not exist or has an unsuitable design, runs are missing, or a
+            requested metric is unknown or undefined in some run.
     """
     with opened(folder) as (_, ledger):
         experiment = find_experiment(ledger, name)
         results = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, results.records, metrics)
         questions = questions_of(readable_config(experiment))
-        found = questions.sensitivity(History(ledger, experiment, results), metrics)
+        findings = questions.sensitivity(History(ledger, experiment, results), metrics)
     if as_json:
-        document = found.documents[SENSITIVITY] | {"warnings": results.warnings}
+        document = findings.documents[SENSITIVITY] | {"warnings": results.warnings}
         console.print_json(json.dumps(for_json(document)))
     else:
-        show_findings(replace(found, warnings=results.doubts), console, name)
+        show_findings(replace(findings, warnings=results.doubts), console, name)

@@ -1,12 +1,13 @@
-"""Decide which files `--watch` watches, from an experiment's settings and from what its runs have used.
+"""Decide which files `--watch` watches, from an experiment's settings and the files its runs used.
 
-Until a round has come to its answer, every file of the version counts. After that, the records of the runs
-(`UsedFiles`) narrow the choice, so that saving `plot.py` starts no round. They also widen it, to inputs
-outside the project, and to places where a run has looked for a file and found none.
+Until a round has produced an answer, every file of the version is watched. After that, the runs'
+records (`UsedFiles`) narrow the set, so that saving `plot.py` does not start a round. The records
+also add inputs outside the project, and paths where a run looked for a file and found none.
 
-A model's own outputs must not start a round, or the rounds would never end. Delivered outputs are known by
-their content. A file that runs write directly, outside their private copy, cannot be told from a save. It
-is taken for an output once it has stopped more than `MAX_RESTARTS` rounds in a row.
+A model's outputs must not start a round, or the rounds would never end. Delivered outputs are
+recognised by their content. But when a run writes a file directly, outside its private copy, the
+change looks the same as a save by the user. Such a file is treated as an output once it has stopped
+more than `MAX_RESTARTS` rounds in a row.
 """
 
 from __future__ import annotations
@@ -32,63 +33,72 @@ from quorumlab.sim_core.versions.version import Version
 FILE_KEYS = ("design.path", "uncertainty.table", "calibrate.data", "traffic.path", "topology.path")
 SOURCES = (".py", ".yaml")
 MAX_RESTARTS = 2
-"""A file without a private copy that stops more rounds in a row is taken for an output."""
+"""A file without a private copy is treated as an output if it stops more consecutive rounds."""
 
 
 class Inputs:
-    """What the rounds so far have shown."""
+    """Tracks which files are inputs of the experiment, as learned from the rounds so far."""
 
     def __init__(self) -> None:
         self.of_settings: set[Path] = set()
         self._versions: list[Version] = []
-        self._of_runs: set[Path] | None = None
+        self._run_paths: set[Path] | None = None
         self._rewritten: set[Path] = set()
         self._restarts = Counter[Path]()
 
     @property
     def places(self) -> set[Path]:
-        """Files, folders and patterns. Until runs have told, every file of the project counts."""
-        found = self.of_settings | (self._of_runs or set()) | plugin_files()
+        """The files, folders and patterns to watch.
+
+        Until `read_runs` has been called, this includes every file of the project.
+        """
+        paths = self.of_settings | (self._run_paths or set()) | plugin_files()
         for version in self._versions:
-            names = version.files if self._of_runs is None else version.required
-            found |= {version.root / name for name in names}
-            found |= {absolute(n, version.start) for n in version.named if n.endswith(SOURCES)}
-        return found
+            names = version.files if self._run_paths is None else version.required
+            paths |= {version.root / name for name in names}
+            paths |= {absolute(n, version.start) for n in version.named if n.endswith(SOURCES)}
+        return paths
 
     def read_settings(self, config: ExperimentConfig, points: Sequence[Point]) -> None:
-        """Take the model's versions, and the tables that the settings name."""
+        """Record the model's versions, and the data files that the settings refer to."""
         settings = [config.model_dump(mode="json"), *(point.settings for point in points)]
-        frozen = {each["frozen"]: each for each in settings if each.get("frozen")}
+        frozen = {values["frozen"]: values for values in settings if values.get("frozen")}
         self._versions = list(
             filter(None, (version_of(config.workspace, e) for e in frozen.values()))
         )
-        names = {value for each in settings for key, value in leaves(each) if key in FILE_KEYS}
+        names = {value for values in settings for key, value in leaves(values) if key in FILE_KEYS}
         self.of_settings |= {project_folder() / Path(name).expanduser() for name in names if name}
 
     def read_runs(self, rows: Sequence[RunRow]) -> None:
-        """Take what the runs have used. One without a record may have used anything."""
+        """Record the files that the runs used. A run without a record may have used any file."""
         used = UsedFiles.of(row.details for row in rows)
-        self._of_runs = {path for version in self._versions for path in _places(version, used)}
+        self._run_paths = {
+            path for version in self._versions for path in _paths_used_by_runs(version, used)
+        }
 
     def count_restart(self, saved: Sequence[Path]) -> None:
-        """Note which files have stopped a round: none, if it has come to its answer."""
+        """Count the saved files that stopped a round. Pass no files if the round completed."""
         copied = {
             v.root / name for v in self._versions for name, f in v.files.items() if f.is_copied
         }
         places = self.places
-        own = {p if p in places else p.parent for p in {*saved} - copied - self.of_settings}
-        self._restarts = Counter({place: self._restarts[place] + 1 for place in own})
+        possible_outputs = {
+            p if p in places else p.parent for p in {*saved} - copied - self.of_settings
+        }
+        self._restarts = Counter({place: self._restarts[place] + 1 for place in possible_outputs})
         self._rewritten |= {path for path, n in self._restarts.items() if n > MAX_RESTARTS}
 
     def is_output(self, path: Path) -> bool:
-        """Return whether it is the runs that have changed a file."""
+        """Return whether a file was changed by the runs, and not by the user."""
         if path.suffix not in SOURCES and self._rewritten & {path, path.parent}:
             return True
-        return any(is_delivered(DeliveryRecord(each.workspace), path) for each in self._versions)
+        return any(
+            is_delivered(DeliveryRecord(version.workspace), path) for version in self._versions
+        )
 
 
-def _places(version: Version, used: UsedFiles) -> Iterator[Path]:
-    """Yield the places at which a save could change the results of some runs."""
+def _paths_used_by_runs(version: Version, used: UsedFiles) -> Iterator[Path]:
+    """Yield the paths at which a save could change the results of some runs."""
     yield from (version.root / name for name in used.files_in(Contents(version)))
     yield from (absolute(name, version.start) for name in used.inputs)
     for use in used.uses:  # a file may be added where a run has looked for one
@@ -97,7 +107,7 @@ def _places(version: Version, used: UsedFiles) -> Iterator[Path]:
 
 
 def plugin_files() -> set[Path]:
-    """Return the user's code that this process has imported itself, and so cannot renew."""
+    """Return the user's source files that this process has imported, and so cannot reload."""
     modules = (m for n, m in list(sys.modules.items()) if not n.startswith(("quorumlab.", "_")))
     files = (getattr(module, "__dict__", {}).get("__file__") or "" for module in modules)
     return {Path(file) for file in files if file.endswith(".py") and is_own_file(file)}

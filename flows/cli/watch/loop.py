@@ -1,4 +1,4 @@
-"""The rounds of `run --watch`. Each is an ordinary experiment, in a process that keeps its imports.
+"""The loop of `run --watch`. Each round is an ordinary experiment, and all run in one process.
 
 A save stops a round between batches (`expect_no_save`), and not by a signal. An exception at an
 arbitrary line could leave Prefect or MLflow broken for the next round.
@@ -46,9 +46,7 @@ from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import Session
 
 Compose = Callable[[], tuple[ExperimentConfig, list[Point]]]
-OPENING = (
-    "--watch runs again after each save. Of its experiments, it keeps the first and the last two."
-)
+OPENING = "--watch runs again after each save. It keeps only the first experiment and the last two."
 STORES_EVENTS = "PREFECT_SERVER_SERVICES_EVENT_PERSISTER_ENABLED"
 
 
@@ -57,22 +55,24 @@ class Saved(Interrupted):
 
 
 class _Round(Terminal):
-    """Shows one round, and stops it if a file is saved before its answer."""
+    """Shows the progress of one round, and stops it if a file is saved before the answer."""
 
-    def __init__(self, console: Console, saves: Saves, inputs: Inputs, told: set[str]) -> None:
-        super().__init__(console, explains=not told)
+    def __init__(
+        self, console: Console, saves: Saves, inputs: Inputs, printed_notes: set[str]
+    ) -> None:
+        super().__init__(console, explains=not printed_notes)
         self.session: Session | None = None
         self.flow_run: str | None = None
         self.has_answer = False
         self.notes = set[str]()
         self._saves = saves
         self._inputs = inputs
-        self._told = told
+        self._printed_notes = printed_notes
         self.key = ""
-        self._next_look = 0.0
+        self._next_check_at = 0.0
 
     def note(self, text: str) -> None:
-        if text not in self._told:  # such as how the model is called
+        if text not in self._printed_notes:  # do not repeat notes, such as how the model is called
             super().note(text)
         self.notes.add(text)
 
@@ -85,9 +85,9 @@ class _Round(Terminal):
         super().registered(session)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
-        if (began := time.monotonic()) >= self._next_look:
+        if (began := time.monotonic()) >= self._next_check_at:
             self.expect_no_save()
-            self._next_look = began + (time.monotonic() - began) / COST
+            self._next_check_at = began + (time.monotonic() - began) / COST
         super().provisional(table)
 
     def compared(self, outcome: Outcome) -> None:
@@ -103,11 +103,11 @@ class _Round(Terminal):
     def expect_no_save(self) -> None:
         if saved := self._saves.saved(self._inputs.is_output):
             self._inputs.count_restart(saved)
-            raise Saved(f"stopped, because {_named(saved)} was saved")
+            raise Saved(f"stopped, because {_format_paths(saved)} was saved")
 
 
 class Watch:
-    """Runs an experiment, and again after each save."""
+    """Runs an experiment once, and again after each save."""
 
     def __init__(self, compose: Compose, console: Console) -> None:
         self._compose = compose
@@ -115,16 +115,16 @@ class Watch:
         self._saves = Saves()
         self._inputs = Inputs()
         self._made = MadeExperiments()
-        self._told: set[str] = set()
+        self._printed_notes: set[str] = set()
         self._last: tuple[object, str] | None = None
         """The settings and the key of the last round, if it has finished."""
         self._preparations: list[Preparation] = []
 
     def run(self) -> None:
-        """Go on until Ctrl-C.
+        """Run rounds until the user presses Ctrl-C.
 
         Raises:
-            UserError: a plug-in was saved.
+            UserError: a source file of a plug-in was saved. Plug-ins cannot be reloaded.
         """
         # Prefect's events cannot be deleted with their flow run, and would pile up.
         os.environ.setdefault(STORES_EVENTS, "false")
@@ -132,7 +132,7 @@ class Watch:
         try:
             with spare_workers() as start_workers:
                 while True:
-                    is_over = self._round()
+                    is_over = self._run_round()
                     if is_over:
                         self._made.thin_out(self._console)
                     start_workers(self._preparations)
@@ -140,9 +140,9 @@ class Watch:
                         prepare()
                     if is_over:
                         gc.collect()
-                        self._console.print("waiting for a save; Ctrl-C ends", style="dim")
+                        self._console.print("waiting for a save; Ctrl-C to stop", style="dim")
                     try:
-                        self._announce(self._saves.wait())
+                        self._announce_save(self._saves.wait())
                     except KeyboardInterrupt:
                         return
         finally:
@@ -150,41 +150,41 @@ class Watch:
             if names := self._made.names():
                 self._console.print(for_terminal(f"kept: {', '.join(names)}"))
 
-    def _announce(self, saved: list[Path]) -> None:
+    def _announce_save(self, saved: list[Path]) -> None:
         if plugins := sorted(plugin_files().intersection(saved)):
             raise UserError(
-                f"{_named(plugins)} is part of a plug-in, which --watch cannot load again. Repeat the command"
+                f"{_format_paths(plugins)} is part of a plug-in, which --watch cannot load again. Repeat the command"
             )
         self._console.print()
         self._console.rule(
-            for_terminal(f"{time.strftime('%X')} saved: {_named(saved)}"), align="left"
+            for_terminal(f"{time.strftime('%X')} saved: {_format_paths(saved)}"), align="left"
         )
 
-    def _round(self) -> bool:
-        """Run the experiment, and return whether that has come to an end, good or bad."""
+    def _run_round(self) -> bool:
+        """Run the experiment. Return False if a save stopped it, and True if it ended or failed."""
         self._saves.begin()
         self._made.begin_round()
         forget_held()
-        shown = _Round(self._console, self._saves, self._inputs, self._told)
+        terminal = _Round(self._console, self._saves, self._inputs, self._printed_notes)
         try:
-            self._launch(shown)
+            self._launch(terminal)
         except Saved:
             return False
         except QuorumlabError as error:
-            self._wait_out(error)
+            self._handle_error(error)
         finally:
-            self._told = shown.notes or self._told
-            if (session := shown.session) is not None:
+            self._printed_notes = terminal.notes or self._printed_notes
+            if (session := terminal.session) is not None:
                 self._preparations = _preparations(session.config)
                 self._made.add(
                     session.workspace.folder,
                     session.name,
-                    shown.flow_run,
-                    has_answer=shown.has_answer,
+                    terminal.flow_run,
+                    has_answer=terminal.has_answer,
                 )
         return True
 
-    def _launch(self, shown: _Round) -> None:
+    def _launch(self, terminal: _Round) -> None:
         last = self._last
         self._last = None
         with noting_files(self._inputs.of_settings), self._console.status("loading the model"):
@@ -193,8 +193,11 @@ class Watch:
             raise ConfigurationError("--watch would submit a job for each save. Add executor=auto")
         self._inputs.read_settings(config, points)
         self._saves.watch(self._inputs.places)
-        shown.expect_no_save()
-        settings = config.model_dump(exclude={"frozen"}), points  # a comment changes `frozen`
+        terminal.expect_no_save()
+        settings = (
+            config.model_dump(exclude={"frozen"}),
+            points,
+        )  # editing a comment changes `frozen`
         if (
             last is not None
             and last[0] == settings
@@ -203,31 +206,32 @@ class Watch:
             self._console.print("nothing has changed that the results depend on")
             self._last = last
             return
-        _, failure = launch_study(keeping_old(config), points, terminal=shown)
+        _, failure = launch_study(keeping_old(config), points, terminal=terminal)
         if failure is not None:
             raise failure
-        self._last = settings, shown.key
+        self._last = settings, terminal.key
 
-    def _wait_out(self, error: QuorumlabError) -> None:
-        """Show an error, and watch the whole project, since any file may mend it."""
+    def _handle_error(self, error: QuorumlabError) -> None:
+        """Print an error, and watch the whole project, since an edit to any file may fix it."""
         label = "failed" if isinstance(error, RunFailed) else "error"
         show_error(f"quorumlab: {label}: {error}")
-        known = self._saves.saved(self._inputs.is_output)
-        beside_code = {path.parent for path in self._inputs.of_settings if path.suffix == ".py"}
-        self._saves.watch({project_folder(), *beside_code, *self._inputs.places})
+        already_saved = self._saves.saved(self._inputs.is_output)
+        source_folders = {path.parent for path in self._inputs.of_settings if path.suffix == ".py"}
+        self._saves.watch({project_folder(), *source_folders, *self._inputs.places})
         self._saves.saved(
             lambda path: (
-                path not in known and (path.suffix not in SOURCES or self._inputs.is_output(path))
+                path not in already_saved
+                and (path.suffix not in SOURCES or self._inputs.is_output(path))
             )
         )
 
 
 def _preparations(config: ExperimentConfig) -> list[Preparation]:
-    """Return what this process and its workers can do for the next round, before the save."""
+    """Return the set-up that this process and its workers can do ahead of the next round."""
     if not isinstance(config, ExternalSettings):
         return []
     return [partial(expect_next_version, config), partial(import_module, External.__module__)]
 
 
-def _named(files: list[Path]) -> str:
+def _format_paths(files: list[Path]) -> str:
     return listed(list(map(in_project, files)))

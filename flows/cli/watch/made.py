@@ -1,4 +1,4 @@
-"""The experiments that `--watch` has made. It keeps the first and the last two."""
+"""Track the experiments that `--watch` creates, and keep only the first and the last two."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ LAST_KEPT = 2
 
 @dataclass
 class _Made:
-    """An experiment as its last round has left it. Its times outlast a change of its name."""
+    """An experiment as its last round left it.
+
+    The timestamps identify the experiment, because they stay the same if it is renamed.
+    """
 
     workspace: Path
     created_at: float
@@ -35,18 +38,21 @@ class _Made:
     versions: set[str] = field(default_factory=set)
 
     def find(self) -> Experiment | None:
-        """Return its row, unless another command has taken it up or deleted it."""
+        """Return the ledger row, or None if another command changed, deleted or is running it."""
         if not Workspace(self.workspace).has_ledger:
             return None
         with opened(self.workspace) as (_, ledger):
-            for each in ledger.experiments():
-                if (each.created_at, each.updated_at) == (self.created_at, self.updated_at):
-                    return None if is_at_work(ledger.engine, each.name) else each
+            for experiment in ledger.experiments():
+                if (experiment.created_at, experiment.updated_at) == (
+                    self.created_at,
+                    self.updated_at,
+                ):
+                    return None if is_at_work(ledger.engine, experiment.name) else experiment
         return None
 
 
 class MadeExperiments:
-    """Tells the experiments of `--watch` from the user's own, and deletes those in between."""
+    """Tracks the experiments that `--watch` created, and deletes the intermediate ones."""
 
     def __init__(self) -> None:
         self._made: list[_Made] = []
@@ -54,12 +60,19 @@ class MadeExperiments:
         self._began = time.time()
 
     def begin_round(self) -> None:
-        """Give up the experiments that another command has changed."""
+        """Stop tracking the experiments that another command has changed."""
         self._made = [made for made in self._made if made.find()]
         self._began = time.time()
 
     def add(self, workspace: Path, name: str, flow_run: str | None, *, has_answer: bool) -> None:
-        """Note the experiment of this round, unless it was there before and is not ours."""
+        """Track this round's experiment, unless another command created it earlier.
+
+        Args:
+            workspace: The workspace folder.
+            name: The name of the experiment.
+            flow_run: The ID of the round's Prefect flow run, if there is one.
+            has_answer: Whether the round produced an answer.
+        """
         with opened(workspace) as (_, ledger):
             row = ledger.experiment(name)
         if row is None:
@@ -72,18 +85,21 @@ class MadeExperiments:
         made.has_answer = made.has_answer or has_answer
         made.flow_runs += filter(None, [flow_run])
         made.versions |= frozen_in([row])
-        self._made = [*(each for each in self._made if each is not made), made]
+        self._made = [*(other for other in self._made if other is not made), made]
         self._first = self._first or (made if has_answer else None)
 
     def names(self) -> list[str]:
-        """Return the names that they have now, the oldest first."""
+        """Return the current names of the tracked experiments, the oldest first."""
         return [row.name for made in self._made if (row := made.find())]
 
     def thin_out(self, console: Console) -> None:
-        """Delete all but the first and the last two with an answer, and the latest."""
+        """Delete the intermediate experiments.
+
+        The latest experiment is kept, and so are the first and the last two that have an answer.
+        """
         answered = [made for made in self._made if made.has_answer]
         kept = [self._first, *answered[-LAST_KEPT:], *self._made[-1:]]
-        for made in [each for each in self._made if each not in kept]:
+        for made in [candidate for candidate in self._made if candidate not in kept]:
             self._made.remove(made)
             if (row := made.find()) is not None:
                 try:
@@ -117,6 +133,6 @@ def _delete_flow_runs(ids: list[str], console: Console) -> None:
             delete_flow_runs(ids)
     except (httpx.HTTPError, ServiceUnavailable) as error:
         show_warning(
-            f"Prefect keeps the flow run of a deleted experiment: {without_logins(str(error))}",
+            f"cannot remove the Prefect flow run of a deleted experiment: {without_logins(str(error))}",
             console,
         )

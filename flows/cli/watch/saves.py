@@ -1,8 +1,8 @@
-"""Notice saved files by their sizes and times. A save counts from the start of a round on.
+"""Detect the files saved since the start of a round, by polling their sizes and times.
 
-No library for file events is used. Which files a run has read is known only afterwards, when their
-events are gone, so sizes and times must be compared anyway. That also works on network folders, and
-with editors that save by renaming.
+No library for file events is used. The files that a run reads are known only after the run, when
+their events are gone, so sizes and times must be compared anyway. Polling also works on network
+folders, and with editors that save by renaming.
 """
 
 from __future__ import annotations
@@ -19,16 +19,17 @@ from quorumlab.sim_core.versions.freeze import NO_INPUTS
 from quorumlab.sim_core.versions.written import is_redirected_output
 
 POLL_SECONDS = 0.1
+"""The minimum time between two checks."""
 COST = 0.05
-"""The least time between two looks, and the share of the time that they may take."""
+"""The fraction of the elapsed time that checks may take."""
 Stamp = tuple[int, int, int]
 
 
 class Saves:
     """Watches files, folders and patterns.
 
-    A round learns only on its way which places matter. So a file that is seen for the first time counts
-    as saved if it has changed since the round began.
+    The relevant paths become known only while a round runs. A file that is seen for the first time
+    therefore counts as saved if it has changed since the round began.
     """
 
     def __init__(self) -> None:
@@ -36,64 +37,68 @@ class Saves:
         self._stamps: dict[Path, Stamp] = {}
         self._since = time.time_ns()
         self._listed: set[Path] = set()
-        """The places whose files were all known at the last look. A new file there needs no clock."""
+        """The watched paths whose files were all listed at the last check.
+
+        A new file under one of these paths counts as saved, whatever its timestamp.
+        """
 
     def begin(self) -> None:
-        """Take the files as they are now."""
+        """Start a round: record the current state of the watched files."""
         self._since = time.time_ns()
-        self._stamps = {path: _stamp(found) for path, found in self._files(self._places)}
+        self._stamps = {path: _stamp(stat) for path, stat in self._files(self._places)}
         self._listed = set(self._places)
 
     def watch(self, places: Iterable[Path]) -> None:
-        """Watch these places instead of the earlier ones."""
+        """Replace the set of watched files, folders and patterns."""
         self._places = set(places)
         self._listed &= self._places
         present = dict(self._files(self._places))
         self._stamps = {p: s for p, s in self._stamps.items() if p in present or p in self._places}
 
     def saved(self, ignore: Callable[[Path], bool] = lambda _: False) -> list[Path]:
-        """Return the files that were saved or removed. A change that is ignored stays so."""
+        """Return the files that were saved or removed.
+
+        A change for which `ignore` returns True is not reported by later calls either.
+        """
         listed = dict(self._files(self._listed))
         present = dict(self._files(self._places - self._listed)) | listed
         now = time.time_ns()
         saved = list(self._stamps.keys() - present)
-        for path, found in present.items():
+        for path, stat in present.items():
             if path in self._stamps:
-                is_saved = _stamp(found) != self._stamps[path]
+                is_saved = _stamp(stat) != self._stamps[path]
             elif path in listed:
-                is_saved = True  # whatever the clock of a file server says
+                is_saved = True  # a file server's clock may differ from ours
             else:
-                is_saved = self._since <= found.st_ctime_ns <= now
+                is_saved = self._since <= stat.st_ctime_ns <= now
             if is_saved and not (is_redirected_output(path) or ignore(path)):
                 saved.append(path)
             else:
-                self._stamps[path] = _stamp(found)
+                self._stamps[path] = _stamp(stat)
         self._listed = set(self._places)
         return sorted(saved)
 
     def wait(self) -> list[Path]:
-        """Return the saved files, once there are some and they have stopped changing."""
-        earlier = None
+        """Block until files have been saved and have stopped changing, and return those files."""
+        previous_state = None
         while True:
             began = time.thread_time()
             saved = self.saved()
             state = (
-                {path: _stamp(found) for path, found in self._files(self._places)}
-                if saved
-                else None
+                {path: _stamp(stat) for path, stat in self._files(self._places)} if saved else None
             )
-            if saved and state == earlier:
+            if saved and state == previous_state:
                 return saved
-            earlier = state
+            previous_state = state
             time.sleep(min(2.0, max(POLL_SECONDS, (time.thread_time() - began) / COST)))
 
     def _files(self, places: Iterable[Path]) -> Iterator[tuple[Path, os.stat_result]]:
         for place in places:
             for path in [place] if os.path.isfile(place) else islice(files_at(place), MAX_FILES):  # noqa: PTH113 - it may be unreadable
                 if path == place or not NO_INPUTS.match_file(path.name.lower()):
-                    with suppress(OSError):  # an editor is replacing it; NFS calls its handle stale
+                    with suppress(OSError):  # a file being replaced, or a stale NFS handle
                         yield path, path.stat()
 
 
-def _stamp(found: os.stat_result) -> Stamp:
-    return found.st_ino, found.st_size, found.st_mtime_ns
+def _stamp(stat: os.stat_result) -> Stamp:
+    return stat.st_ino, stat.st_size, stat.st_mtime_ns
