@@ -1,26 +1,30 @@
-"""The entry points of quorumlab, and the way that a command takes from them to its results.
+"""The entry points of quorumlab, and the path from a command to its results.
 
-A *study* is the settings of an experiment. A *point* is one combination of values, and a *run* is one
-replicate of one point. The *ledger* is the database of a workspace, which holds all runs. The *driver*
-is the process of the command: it plans the runs and writes the ledger, while *workers* simulate.
+A *study* is the settings of an experiment. A *point* is one combination of values, and a *run* is
+one replicate of one point. The *ledger* is the database of a workspace, which holds all runs. The
+*driver* is the process of the command: it plans the runs and writes the ledger, while *workers*
+simulate.
 
-A study can enter in four ways: `cli` (the command line), `python` (scripts and notebooks), `deployed`
-(Prefect's forms and schedules) and `slurm` (jobs). This is the way of
+A study can be started from four entry points: `cli` (the command line), `python` (scripts and
+notebooks), `deployed` (Prefect's forms and schedules) and `slurm` (jobs). These are the steps of
 `quorumlab run -m --model shop.py:run parameters.tills=1,2,3`:
 
 1. `cli.experiments` reads the arguments, and `head_start` starts the slow child processes early.
-2. `config.compose` makes a validated configuration with three points. To learn which parameters
-   exist, it already freezes the user's project and tries the model.
-3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if that
-   name exists. Nothing is written to the workspace up to here.
+2. `config.compose` builds a validated configuration with three points. To learn which parameters
+   exist, this step already freezes the user's project (takes a snapshot of its code and data) and
+   briefly tests the model.
+3. `launch.prepare` plans the runs, names the experiment, and asks `tasks.history` what to do if
+   that name exists. Up to this point, nothing has been written to the workspace.
 4. `launch.launch_study` starts Prefect's server, and `flow_run` wraps the rest in a flow run. With
-   `orchestrator=none`, this step is left out. With `executor=slurm`, a job is submitted instead.
+   `orchestrator=none`, this step is skipped. With `executor=slurm`, a job is submitted instead.
 5. `experiment.run_named` calls the stages in `tasks`, from `register` to `publish`.
-6. `terminal` shows the progress and the answer, and `clean_up` removes what is no longer needed.
+6. `terminal` shows the progress and the answer, and `clean_up` removes data that is no longer
+   needed.
 
 `quorumlab resume` replaces step 2 by `stored_settings`, which reads the study from the ledger.
-`failed_extension` and `lost_tables` repair a stored experiment, and `stored_plan` rebuilds its plan.
+`failed_extension` and `lost_tables` repair a stored experiment, and `stored_plan` rebuilds its
+plan.
 
-The other packages are commands with a purpose of their own: `archive` packs a study into one file,
+The other packages implement separate commands: `archive` packs a study into one file,
 `speed` times a model, and `services` keeps Prefect, MLflow and the dashboard running.
 """

@@ -1,7 +1,8 @@
-"""Remove data that is not needed to resume, verify or extend a run: by `clean`, or after an experiment.
+"""Remove data that is not needed to resume, verify or extend a run.
 
-It needs no lock: files are removed only where no running process can need them, and rows
-together with the claims of the processes that wrote them.
+The clean-up runs in the command `clean`, and after an experiment. It needs no lock: files are
+removed only if no running process can need them, and rows are removed together with the claims of
+the processes that wrote them.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.tasks.history.deleted_files import remove_files
 
 REPORT = "clean-up.json"
-"""Time and result of the last clean-up."""
+"""The file that records the time and result of the last clean-up."""
 MEGABYTE = 1024 * 1024
 HOUR = 3_600
 UNFINISHED_OF_MLFLOW = "mlflow.new.db"
@@ -81,14 +82,16 @@ def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) ->
     """
     with opened(folder) as (workspace, ledger):
         retention = newest_retention(ledger)
-        found = find_removals(workspace, ledger, retention, partial(print_note, console))
+        removals = find_removals(workspace, ledger, retention, partial(print_note, console))
         if not dry_run:
-            for removal in found:
+            for removal in removals:
                 removal.remove()
-            done = [{"what": r.what, "number": r.n, "bytes": r.n_bytes} for r in found]
-            write_whole(workspace.folder / REPORT, json.dumps({"at": time.time(), "removed": done}))
-        if found:
-            console.print(removals_table(found, "to remove" if dry_run else "removed"))
+            removed = [{"what": r.what, "number": r.n, "bytes": r.n_bytes} for r in removals]
+            write_whole(
+                workspace.folder / REPORT, json.dumps({"at": time.time(), "removed": removed})
+            )
+        if removals:
+            console.print(removals_table(removals, "to remove" if dry_run else "removed"))
         else:
             console.print("[green]nothing to remove[/]")
         _warn_of_size(workspace, ledger, retention, console)
@@ -118,12 +121,12 @@ def cleaning_afterwards(config: ExperimentConfig, console: Console) -> Iterator[
 
 
 def newest_retention(ledger: Ledger) -> RetentionConfig:
-    """Return the settings of the experiment that was changed last."""
+    """Return the retention settings of the most recently changed experiment."""
     newest = next(iter(ledger.experiments()), None)
     stored = newest.config.get("retention", {}) if newest is not None else {}
     try:
         return RetentionConfig.model_validate(stored)
-    except ValidationError:  # written by another version
+    except ValidationError:  # written by another release
         return RetentionConfig()
 
 
@@ -140,7 +143,7 @@ def removals_table(removals: Sequence[Removal], heading: str) -> Table:
 
 
 def print_note(console: Console, text: str) -> None:
-    """Print a line that has names of files."""
+    """Print a line that may contain file names, escaped for the terminal."""
     console.print(for_terminal(text), soft_wrap=True)
 
 
@@ -164,7 +167,14 @@ def find_removals(
     retention: RetentionConfig,
     note: Callable[[str], None] = lambda _: None,
 ) -> list[Removal]:
-    """Return everything that can be removed: files, rows, checkpoints, free space of the database."""
+    """Return everything that can be removed: files, rows, checkpoints and free database space.
+
+    Args:
+        workspace: The workspace to search.
+        ledger: The ledger of that workspace.
+        retention: The size limit of the workspace, and how long derived files are kept.
+        note: Called with messages about files while the removals are carried out.
+    """
     folder = CheckpointFolder(workspace.checkpoints)
     prunable = prunable_checkpoints(ledger)
 
@@ -173,15 +183,20 @@ def find_removals(
             folder.remove(name)
 
     garbage = [folder.folder / name for name in find_garbage(ledger, folder)]
-    shorter = sizes_of_shorter_tables(ledger)
-    finished = "older checkpoints of finished runs"
-    found = [
+    table_sizes = sizes_of_shorter_tables(ledger)
+    checkpoints_label = "older checkpoints of finished runs"
+    removals = [
         _file_removal("checkpoints without a row in the ledger", garbage),
-        Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
+        Removal(
+            checkpoints_label,
+            len(prunable),
+            sum(checkpoint.n_bytes for checkpoint in prunable),
+            drop,
+        ),
         Removal(
             "tables from before an extension",
-            len(shorter),
-            sum(shorter),
+            len(table_sizes),
+            sum(table_sizes),
             partial(delete_shorter_tables, ledger),
         ),
         _unused_attempts(workspace, ledger, note),
@@ -189,47 +204,49 @@ def find_removals(
         _file_removal("unfinished files", unfinished_files(workspace)),
         *_left_by_kills(workspace, ledger),
     ]
-    derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in found))
-    what = f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
-    found += [_file_removal(what, derived), *database_removals(ledger)]
-    return [removal for removal in found if removal.n]
+    derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in removals))
+    derived_label = (
+        f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
+    )
+    removals += [_file_removal(derived_label, derived), *database_removals(ledger)]
+    return [removal for removal in removals if removal.n]
 
 
 def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str], None]) -> Removal:
-    """Return the attempts that no experiment points to, unless their outputs are still to be delivered."""
+    """Return the removal of attempts that no experiment uses and that have no pending outputs."""
     pending = {run.partition("-")[0] for run in DeliveryRecord(workspace.folder).pending_runs()}
-    found = [
+    unused = [
         a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
     ]
     files = RunFiles(workspace.folder)
-    attempts = [(a.run_key, a.attempt) for a in found]
+    attempts = [(a.run_key, a.attempt) for a in unused]
     folders = files.folders_of(attempts)
 
     def delete() -> None:
         for name in delete_unused(
-            ledger, found, partial(remove_files, workspace.folder, note=note)
+            ledger, unused, partial(remove_files, workspace.folder, note=note)
         ):
             CheckpointFolder(workspace.checkpoints).remove(name)
 
     n_bytes = sum(_bytes_of(path) for folder in folders for path in stored_files(folder))
     n_bytes += sum(files.small_of(attempts).values())
-    return Removal("attempts that no experiment uses", len(found), n_bytes, delete)
+    return Removal("attempts that no experiment uses", len(unused), n_bytes, delete)
 
 
 def _unused_versions(ledger: Ledger) -> list[Path]:
-    """Return the stored files of projects that no experiment has, or may be about to register."""
+    """Return the stored project files that no experiment uses or may be about to register."""
     return VersionStore(ledger.workspace).unused(versions_in_use(ledger), before=time.time() - HOUR)
 
 
 def versions_in_use(ledger: Ledger) -> set[str]:
-    """Return the versions of all jobs and experiments, also as they were before an extension."""
-    present = ledger.experiments()
-    earlier = filter(None, (earlier_experiment(ledger, each.name) for each in present))
-    return frozen_in([*present, *earlier]) | versions_of_jobs(ledger.workspace)
+    """Return the versions that jobs and experiments use, or used before an extension."""
+    current = ledger.experiments()
+    earlier = filter(None, (earlier_experiment(ledger, experiment.name) for experiment in current))
+    return frozen_in([*current, *earlier]) | versions_of_jobs(ledger.workspace)
 
 
 def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
-    """Return the versions of the user's project that some experiments run."""
+    """Return the versions of the user's project that the given experiments run."""
     settings = [
         values
         for experiment in experiments
@@ -239,10 +256,12 @@ def frozen_in(experiments: Sequence[Experiment]) -> set[str]:
 
 
 def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
-    """Return the copies of projects and the unfinished outputs that killed commands have left."""
+    """Return removals for the project copies and unfinished outputs of killed commands."""
     record = DeliveryRecord(workspace.folder)
     copies = abandoned()
-    is_idle = not any(is_at_work(ledger.engine, each.name) for each in ledger.experiments())
+    is_idle = not any(
+        is_at_work(ledger.engine, experiment.name) for experiment in ledger.experiments()
+    )
     parts = RunFiles(workspace.folder).unfinished() if is_idle else []
     outputs = record.temporary_files()
 
@@ -256,7 +275,7 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
         Removal(
             "workers' copies of projects",
             len(copies),
-            sum(map(_own_bytes, copies)),
+            sum(map(_bytes_without_links, copies)),
             remove_abandoned,
         ),
         Removal("unfinished outputs", len(outputs) + len(parts), n_bytes, remove_outputs),
@@ -267,26 +286,33 @@ def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
 def _temporary_folders(workspace: Workspace, *, is_idle: bool) -> Removal:
     """Return the temporary folders of killed commands, in TMPDIR and in the workspace.
 
-    Locks of other hosts may not be visible. But the ledger knows whether any host is at work.
+    Locks held on other hosts may not be visible. Folders of other hosts are therefore included only
+    if the ledger shows that no host is running an experiment (`is_idle`).
     """
     parents = [workspace.folder, *_result_folders(workspace)]
-    here = [folder for parent in (None, *parents) for folder in temporary.abandoned(parent)]
+    local_folders = [
+        folder for parent in (None, *parents) for folder in temporary.abandoned(parent)
+    ]
     entries = (path for parent in parents for path in parent.iterdir()) if is_idle else ()
-    elsewhere = [path for path in entries if temporary.is_of_another_host(path) and _is_old(path)]
+    other_hosts_folders = [
+        path for path in entries if temporary.is_of_another_host(path) and _is_old(path)
+    ]
 
     def remove() -> None:
-        for folder in here:
+        for folder in local_folders:
             temporary.remove_if_abandoned(folder)
-        for folder in elsewhere:
+        for folder in other_hosts_folders:
             temporary.remove(folder)
 
-    folders = [*here, *elsewhere]
-    return Removal("temporary folders", len(folders), sum(map(_own_bytes, folders)), remove)
+    folders = [*local_folders, *other_hosts_folders]
+    return Removal(
+        "temporary folders", len(folders), sum(map(_bytes_without_links, folders)), remove
+    )
 
 
-def _own_bytes(folder: Path) -> int:
-    """Return the size of the files below a folder, without those that links lead to."""
-    paths = (Path(inner, name) for inner, _, names in os.walk(folder) for name in names)
+def _bytes_without_links(folder: Path) -> int:
+    """Return the size of the files below a folder, not counting symbolic links."""
+    paths = (Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
     return sum(_bytes_of(path) for path in paths if not path.is_symlink())
 
 
@@ -299,31 +325,33 @@ def _file_removal(what: str, files: Sequence[Path]) -> Removal:
 
 
 def database_removals(ledger: Ledger) -> list[Removal]:
-    """Return the free space and the write-ahead log of a database, if they are large.
+    """Return removals for the ledger's free space and write-ahead log, if they are large.
 
-    Free space needs a rewrite, which would make running experiments wait.
+    Reclaiming free space rewrites the database, which would block running experiments. It is
+    therefore included only while no experiment is running.
     """
     size = size_of(ledger.engine)
     engine = ledger.engine
-    found = []
-    is_idle = not any(is_at_work(engine, each.name) for each in ledger.experiments())
+    removals = []
+    is_idle = not any(is_at_work(engine, experiment.name) for experiment in ledger.experiments())
     if is_idle and size.free > max(MEGABYTE, size.database / 4):
-        found.append(Removal("free space in the ledger", 1, size.free, lambda: compact(engine)))
+        removals.append(Removal("free space in the ledger", 1, size.free, lambda: compact(engine)))
     if size.log > MEGABYTE:
-        found.append(Removal("write-ahead log", 1, size.log, lambda: shorten_log(engine)))
-    return found
+        removals.append(Removal("write-ahead log", 1, size.log, lambda: shorten_log(engine)))
+    return removals
 
 
 def unfinished_files(workspace: Workspace) -> list[Path]:
     """Return temporary files that are too old to be in use."""
-    tops = {workspace.folder, *_result_folders(workspace)}
-    found = list[Path]()
-    for inner, _, names in os.walk(workspace.folder):
-        # Further down, a file with a name from an earlier release may be the output of a model.
-        start = "" if Path(inner) in tops else f"{inner}/"
-        found += [Path(inner, name) for name in names if UNFINISHED.fullmatch(start + name)]
-    found += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
-    return [path for path in found if path.is_file() and _is_old(path)]
+    top_folders = {workspace.folder, *_result_folders(workspace)}
+    candidates = list[Path]()
+    for parent, _, names in os.walk(workspace.folder):
+        # In deeper folders, a file that is named like a temporary file of an earlier release may be
+        # a model's output.
+        prefix = "" if Path(parent) in top_folders else f"{parent}/"
+        candidates += [Path(parent, name) for name in names if UNFINISHED.fullmatch(prefix + name)]
+    candidates += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
+    return [path for path in candidates if path.is_file() and _is_old(path)]
 
 
 def _result_folders(workspace: Workspace) -> list[Path]:
@@ -333,7 +361,7 @@ def _result_folders(workspace: Workspace) -> list[Path]:
 def _is_old(path: Path) -> bool:
     try:
         return path.stat().st_mtime < time.time() - HOUR
-    except FileNotFoundError:  # its process has just finished with it
+    except FileNotFoundError:  # the process that wrote the file has just finished with it
         return False
 
 
@@ -342,8 +370,8 @@ def _old_derived_files(
 ) -> list[Path]:
     """Return the oldest plots and tables whose removal brings the workspace under its size limit.
 
-    `n_removed` bytes are removed anyway. The user's files are kept, and those that this version
-    cannot regenerate.
+    `n_removed` is the number of bytes that other removals already free. The user's files are kept,
+    and so are files that the installed version cannot regenerate.
     """
     if retention.max_workspace_mb is None:
         return []
@@ -356,11 +384,11 @@ def _old_derived_files(
         is_current = experiment.environment.get("model_version") == version
         is_over = experiment.state == "finished" and not is_at_work(ledger.engine, experiment.name)
         if is_current and is_over:
-            place = workspace.experiment(experiment.name)
-            written = ResultFolder(place).own_files()
-            own = [path for path in written if path.relative_to(place).parts[0] in DERIVED]
-            files += own
-            excess -= sum(map(_bytes_of, own))
+            folder = workspace.experiment(experiment.name)
+            written = ResultFolder(folder).own_files()
+            derived = [path for path in written if path.relative_to(folder).parts[0] in DERIVED]
+            files += derived
+            excess -= sum(map(_bytes_of, derived))
     return files
 
 

@@ -1,26 +1,26 @@
-"""An experiment from its plan to its results. Each stage is a module of `tasks`.
+"""Run an experiment, from its plan to its results. Each stage is a module of `tasks`.
 
 `run_named` goes through these stages. Only the first three need the model:
 
-    plan           hands on the plan that `flows.launch` has made
-    register       takes the experiment's lock, and enters its runs in the ledger
+    plan           passes on the plan that `flows.launch` has made
+    register       takes the experiment's lock, and records its runs in the ledger
     simulate       executes the runs without a result, round by round
     validate       checks the stored runs, and quarantines those that fail a check
     read_results   reads the runs, and records whether the experiment has finished
-    compare        asks the study's `Method` what the runs show
+    compare        analyses the runs with the study's `Method`
     write_results  writes the tables, the charts and the report
     publish        sends the results to MLflow
 
-`report_experiment` begins at `validate`. It needs the ledger alone, so `quorumlab resume NAME` can
-show a finished experiment whose model is gone.
+`report_experiment` begins at `validate`. It needs only the ledger, so `quorumlab resume NAME` can
+show a finished experiment whose model no longer exists.
 
-Every stage is called through `Orchestrator.run`. The plain orchestrator only calls the function, and
-that of `flows.flow_run` makes a Prefect task of it. So the order of the stages is written once, and
-holds with and without Prefect.
+Every stage is called through `Orchestrator.run`. The base orchestrator simply calls the stage's
+function, while `flows.flow_run.PrefectOrchestrator` runs the function as a Prefect task. The order
+of the stages is therefore defined once, and applies with and without Prefect.
 
 A failed run does not stop the stages. The results that exist are written and published, and
-`RunFailed` is raised at the very end. If an extension fails in runs that had a result before, the
-experiment gets its earlier result back, and the extension is reported under another name.
+`RunFailed` is raised at the very end. If runs that already had a result fail during an extension,
+the experiment's earlier result is restored, and the extension is reported under another name.
 """
 
 from __future__ import annotations
@@ -71,11 +71,17 @@ def run_experiment(
 ) -> Outcome:
     """Run every replicate of every point that has no result yet, and publish the results.
 
-    Without points, the configuration alone is run. Without `execute`, see `report_experiment`.
+    Args:
+        config: The configuration of the experiment.
+        points: The points to run. If empty, the configuration itself is the only point.
+        orchestrator: Runs the stages. By default, they are called directly, without Prefect.
+        execute: If false, simulate nothing and report the stored results, as `report_experiment`
+            does.
+        listener: Receives progress events.
 
     Raises:
         UserError: the configuration, a data file or the workspace cannot be used.
-        ServiceUnavailable: a service that is needed does not start.
+        ServiceUnavailable: a required service does not start.
         RunFailed: a run failed, or broke the protocol.
     """
     if not execute:
@@ -85,7 +91,10 @@ def run_experiment(
 
 
 def unchecked_plan(config: ExperimentConfig, points: Sequence[Point]) -> NamedPlan:
-    """Return the plan for a caller who has not come through `flows.launch`. No ledger is asked yet."""
+    """Plan an experiment for a caller that bypasses `flows.launch`.
+
+    The name of the experiment is not yet checked against the ledger.
+    """
     config, points = renewed(config, points)  # an older release may have stored them
     return NamedPlan(config, points, plan_experiment(config, points))
 
@@ -96,7 +105,7 @@ def run_named(
     *,
     listener: ProgressListener | None = None,
 ) -> Outcome:
-    """Do what `run_experiment` does, for an experiment that has its plan and its name."""
+    """Like `run_experiment`, for an experiment that is already planned and named."""
     config = named.config
     stages = orchestrator or Orchestrator()
     plan = stages.run(plan_experiment, config, named.points, named.first)
@@ -109,7 +118,9 @@ def run_named(
         session = replace(opened, as_submitted=named.as_submitted)
         if kept is not None:
             (session.note if kept.is_expected else session.warn)(str(kept))
-        before = predecessors(session)  # after `register`, this experiment would be the latest
+        earlier_experiments = predecessors(
+            session
+        )  # after `register`, this experiment would be the latest
         plan = stages.run(register, session, plan)
         session.listener.registered(session)
         restore_lost_tables(session)
@@ -119,30 +130,30 @@ def run_named(
             if has_lost_results(session.ledger, plan.name):
                 live.kill()
                 _give_up_extension(session, stages, effort)
-            outcome = _report(session, stages, effort, live, before)
+            outcome = _report(session, stages, effort, live, earlier_experiments)
             if outcome.publication is not None:
                 live.forget_runs()
         if outcome.state != State.FINISHED:
-            advice = _to_debug(session, outcome), way_back(session.ledger, session.experiment())
+            advice = _debug_advice(session, outcome), way_back(session.ledger, session.experiment())
             raise RunFailed("\n".join(filter(None, [_why_unfinished(outcome), *advice])))
     return outcome
 
 
-def _to_debug(session: Session, outcome: Outcome) -> str:
-    first = next((r for r in outcome.results.records if r.state == State.FAILED), None)
-    if first is None or not can_debug(session.config):
+def _debug_advice(session: Session, outcome: Outcome) -> str:
+    first_failed = next((r for r in outcome.results.records if r.state == State.FAILED), None)
+    if first_failed is None or not can_debug(session.config):
         return ""
-    return f"To debug it: {debug_command(first.run_id, session.workspace.folder)}"
+    return f"To debug it: {debug_command(first_failed.run_id, session.workspace.folder)}"
 
 
 def _give_up_extension(
     session: Session, stages: Orchestrator, effort: SimulationEffort
 ) -> NoReturn:
-    """Give an experiment its earlier result back, and report its extension under another name."""
-    aside = set_extension_aside(session.ledger, session.workspace, session.name)
-    config = with_name(session.config, aside)
-    outcome = _report(replace(session, name=aside, config=config), stages, effort)
-    raise extension_failed(session.name, aside, _why_unfinished(outcome))
+    """Restore an experiment's earlier result, and report its extension under another name."""
+    extension_name = set_extension_aside(session.ledger, session.workspace, session.name)
+    config = with_name(session.config, extension_name)
+    outcome = _report(replace(session, name=extension_name, config=config), stages, effort)
+    raise extension_failed(session.name, extension_name, _why_unfinished(outcome))
 
 
 def _report(
@@ -150,12 +161,12 @@ def _report(
     stages: Orchestrator,
     effort: SimulationEffort | None = None,
     live: LiveUpdates | None = None,
-    before: Sequence[Experiment] = (),
+    earlier_experiments: Sequence[Experiment] = (),
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
     compared = stages.run(compare_points, session, results)
-    compare_with_old(session, compared, before)
+    compare_with_old(session, compared, earlier_experiments)
     session.listener.compared(compared)  # the user gets the answer before charts and MLflow
     if publisher := live.publisher if live else None:
         publish_ahead(session, compared, publisher)
@@ -174,11 +185,17 @@ def report_experiment(
     *,
     listener: ProgressListener | None = None,
 ) -> Outcome:
-    """Validate, compare, write and publish what the ledger has of an experiment.
+    """Validate, compare, write and publish the stored results of an experiment.
+
+    Args:
+        name: The name of the experiment in the ledger.
+        config: The configuration of the experiment.
+        orchestrator: Runs the stages. By default, they are called directly, without Prefect.
+        listener: Receives progress events.
 
     Raises:
         UserError: the workspace cannot be used.
-        OwnershipLost: there is no such experiment any more.
+        OwnershipLost: the experiment no longer exists.
     """
     stages = orchestrator or Orchestrator()
     with (
@@ -192,10 +209,10 @@ def report_experiment(
 def _running(session: Session, plan: Plan) -> Iterator[None]:
     """Export an experiment's telemetry during the block, and record an interruption."""
     LOG.info("experiment begins: %d points, %d runs", len(plan.labels), len(plan.runs))
-    about: dict[str, str | int] = {"key": plan.key, "executor": session.config.executor.kind}
-    about |= {"points": len(plan.labels), "runs": len(plan.runs)}
+    attributes: dict[str, str | int] = {"key": plan.key, "executor": session.config.executor.kind}
+    attributes |= {"points": len(plan.labels), "runs": len(plan.runs)}
     try:
-        with session.telemetry.exporting(about):
+        with session.telemetry.exporting(attributes):
             yield
     except OwnershipLost:  # another process sets the state
         raise
@@ -205,7 +222,7 @@ def _running(session: Session, plan: Plan) -> Iterator[None]:
 
 
 def _announce(session: Session, outcome: Outcome) -> None:
-    """Log how an experiment has ended, and tell its listener."""
+    """Log how an experiment ended, and notify the session's listener."""
     if (utilisation := outcome.effort.utilisation) is not None:
         (LOG if utilisation.advice == LITTLE else session.log).info("%s", utilisation)
     LOG.info("queue ledger: %s", outcome.effort.queue)
@@ -219,7 +236,8 @@ def expect_finished(outcome: Outcome) -> Outcome:
     """Return the outcome if every run has a valid result.
 
     Raises:
-        RunFailed: saying which runs have none, and why.
+        RunFailed: some runs have no valid result. The message counts them and gives the first
+            error.
     """
     if outcome.state != State.FINISHED:
         raise RunFailed(_why_unfinished(outcome))
@@ -240,11 +258,13 @@ def _why_unfinished(outcome: Outcome) -> str:
         parts.append(f"{n_left} not run")
         advice = f"To run them all: quorumlab resume {outcome.name}"
         if counts["failed"] and not counts["finished"]:
-            advice = f"The first runs of every point failed alike. {advice}"
-    first = next((r for r in records if r.error), None)
+            advice = f"The first runs of every point failed in the same way. {advice}"
+    first_with_error = next((r for r in records if r.error), None)
     reason = ""
-    if first is not None and first.error:
-        why = first.error.partition("\n")[0]
-        reason = f"; first: run {first.run_id[:12]} ({first.label}): {why}"
-    broken = ", ".join(parts) or "validation refused"
-    return f"{broken} of {counts['planned']} runs{reason}. {advice}"
+    if first_with_error is not None and first_with_error.error:
+        first_line = first_with_error.error.partition("\n")[0]
+        reason = (
+            f"; first: run {first_with_error.run_id[:12]} ({first_with_error.label}): {first_line}"
+        )
+    summary = ", ".join(parts) or "validation refused"
+    return f"{summary} of {counts['planned']} runs{reason}. {advice}"

@@ -1,4 +1,7 @@
-"""Plain `quorumlab` compares tables. Everything else needs the packages of `quorumlab[all]`."""
+"""Explain a missing optional dependency.
+
+The base package `quorumlab` can only compare tables. Everything else needs `quorumlab[all]`.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,11 @@ from quorumlab.sim_core.errors import UserError
 
 @contextmanager
 def explain_missing_extra(feature: str) -> Iterator[None]:
-    """Say what to install if an import fails and packages of `quorumlab[all]` are missing."""
+    """Turn an `ImportError` into installation advice if packages of `quorumlab[all]` are missing.
+
+    Args:
+        feature: The name of the feature that needs the packages, for the error message.
+    """
     try:
         yield
     except ImportError as error:

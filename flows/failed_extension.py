@@ -1,19 +1,20 @@
-"""Get back the result that an experiment had before a failed extension.
+"""Restore the result that an experiment had before a failed extension.
 
-An *extension* adds points, replicates or steps to a stored experiment under the same name. That must
-not cost the user the result that the experiment had, so the stage `register` first has the ledger
-keep the earlier state (`sim_core.ledger.extensions`). There are three ways back:
+An *extension* adds points, replicates or steps to a stored experiment under the same name. The user
+must not lose the existing result, so the stage `register` first saves the earlier state in the
+ledger (`sim_core.ledger.extensions`). That state is restored in three cases:
 
-- Runs that had a result fail in their further steps. `flows.experiment` then restores the experiment
-  at once, keeps the extension under another name, and raises `ExtensionFailed`.
-- The user gives `resume` the earlier sizes, and `take_back` restores the experiment. For example,
-  `quorumlab resume tills experiment.replicates=5` drops an unfinished extension from 5 to 50.
+- Runs that had a result fail in their additional steps. `flows.experiment` then restores the
+  experiment immediately, keeps the extension under another name, and raises `ExtensionFailed`.
+- The user passes the earlier sizes to `resume`, and `take_back` restores the experiment. For
+  example, `quorumlab resume tills experiment.replicates=5` drops an unfinished extension from 5 to
+  50 replicates.
 - The user runs the earlier command again, which `tasks.history.name_use` recognises.
 
-`way_back` words the advice that leads to the last two.
+`way_back` returns the advice that tells the user about the last two options.
 
-Only an extension that loses results is set aside. One failure among many further replicates should not
-hide the rest.
+An extension is moved to another name only if it loses existing results. One failure among many
+additional replicates should not hide the other replicates.
 """
 
 from __future__ import annotations
@@ -32,31 +33,41 @@ from quorumlab.sim_core.methods.choice import continuation_of
 from quorumlab.sim_core.runs.run_row import State
 
 SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calibrate.runs")
-"""The keys with which `resume` extends an experiment, and takes it back."""
+"""The keys with which `resume` extends an experiment, or undoes an extension."""
 
 
 class ExtensionFailed(RunFailed):
-    """Runs that had a result failed in an extension, which is now an experiment of its own."""
+    """Runs that had a result failed in an extension, which is now a separate experiment."""
 
     name = ""
-    """The name of that experiment."""
+    """The name of the experiment that holds the failed extension."""
 
 
 def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, object]:
-    """Return the sizes that an extension has changed, with the values that they had."""
-    found = {}
+    """Return the sizes that an extension has changed, with their earlier values."""
+    sizes = {}
     for key in SIZES:
         section, name = key.split(".")
-        before, after = (each.config.get(section, {}).get(name) for each in (earlier, now))
+        before, after = (
+            experiment.config.get(section, {}).get(name) for experiment in (earlier, now)
+        )
         if before is not None and before != after:
-            found[key] = before
-    if "experiment.seeds" in found:  # they set the replicates
-        found.pop("experiment.replicates", None)
-    return found
+            sizes[key] = before
+    if "experiment.seeds" in sizes:  # the seeds determine the number of replicates
+        sizes.pop("experiment.replicates", None)
+    return sizes
 
 
 def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str, object]:
-    """Undo an unfinished extension if `resume` is given the earlier sizes. Return these, or nothing.
+    """Undo an unfinished extension if `resume` is given the earlier sizes.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        name: The name of the experiment.
+        keys: The settings that were passed to `resume`, by dotted key.
+
+    Returns:
+        The restored sizes, or an empty dictionary if nothing was undone.
 
     Raises:
         UserError: there is no such experiment, or a command is running the extension.
@@ -76,21 +87,29 @@ def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str
 
 
 def way_back(ledger: Ledger, now: Experiment) -> str:
-    """Return a line of advice; nothing if the experiment was not extended."""
+    """Return advice on how to undo an unfinished extension, or "" if there is none to undo."""
     earlier = earlier_experiment(ledger, now.name)
     if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
     sizes = shlex.join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
-    how = (
+    instruction = (
         f"quorumlab resume {now.name} {sizes}"
         if sizes
         else continuation_of(readable_config(now)).how_to_go_back
     )
-    return f"To get back the result from before this extension: {how}" if how else ""
+    return (
+        f"To get back the result from before this extension: {instruction}" if instruction else ""
+    )
 
 
 def extension_failed(name: str, aside: str, reason: str) -> ExtensionFailed:
-    """Return the error for an extension that was set aside."""
+    """Return the error for a failed extension that was moved to another name.
+
+    Args:
+        name: The name of the restored experiment.
+        aside: The name under which the extension is kept.
+        reason: Why the extension failed.
+    """
     error = ExtensionFailed(
         f"{reason}\nThe failed extension is kept as {aside}, and {name} has its earlier result. "
         f"To see that: quorumlab resume {name}"

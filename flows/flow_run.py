@@ -1,13 +1,15 @@
-"""Run an experiment in Prefect: stages and batches are tasks, and progress and results are artifacts.
+"""Run an experiment as a Prefect flow.
 
-Prefect shows the work, but the ledger alone knows what has been done. So the flow stores no result in
-Prefect, and its parameters are only a record for the reader of its page. The real arguments stay in
-this process, in a `FlowWork`.
+Stages and batches become tasks, and progress and results become artifacts.
+
+Prefect displays the work, but only the ledger records what has been done. The flow therefore stores
+no result in Prefect, and its parameters serve only as information on the flow run's page. The real
+arguments stay in this process, in a `FlowWork`.
 
 `run_named_as_flow` starts a flow run, in which `run_in_flow` calls `flows.experiment` with a
-`PrefectOrchestrator`. If Prefect's server stops in the middle of an experiment, the runs go on.
-Prefect then raises an error of its own when the flow ends. `FlowWork` remembers how the work itself
-has ended, so the user gets that outcome and only a warning about the server.
+`PrefectOrchestrator`. If Prefect's server stops in the middle of an experiment, the runs continue,
+but Prefect raises an exception when the flow ends. `FlowWork` records how the experiment itself
+ended, so the user gets the experiment's outcome and only a warning about the server.
 """
 
 from __future__ import annotations
@@ -70,18 +72,22 @@ class PrefectOrchestrator(Orchestrator):
     def __init__(
         self, workspace: Path | None = None, listener: ProgressListener | None = None
     ) -> None:
-        """With the experiment's `workspace`, the answer has links to MLflow."""
+        """If the experiment's `workspace` is given, the answer includes links to MLflow."""
         self._workspace = workspace
         self._listener = listener or ProgressListener()
         self._progress: ProgressArtifact | None = None
 
     @property
     def log(self) -> Log:
-        """Logger of the flow run or task run, and of the workspace."""
+        """A logger that writes to both the flow or task run's log and the workspace's log."""
         return BothLogs(get_run_logger())
 
     def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
-        """Run a stage as its task. Prefect links values to their tasks, but need not search them."""
+        """Run a stage as a Prefect task.
+
+        The arguments are marked as opaque. Prefect still links each value to the task that produced
+        it, but does not search inside the value.
+        """
         return cast("Result", prefect_tasks.task_of(stage)(*map(opaque, arguments), **options))
 
     def submit(self, batch: Batch, context: BatchContext) -> Any:
@@ -95,19 +101,19 @@ class PrefectOrchestrator(Orchestrator):
         self._progress.show(done_steps, total_steps)
 
     def show_activity(self, activity: Activity, n_failed: int) -> None:
-        """Describe the progress bar."""
+        """Show the current activity in the description of the progress bar."""
         if self._progress is not None:
             self._progress.describe(activity, n_failed)
 
     def show_results(self, outcome: Outcome) -> None:
-        """Show the answer on the page of the flow run, if the server answers."""
+        """Show the answer on the page of the flow run, if the server responds."""
         try:
             expect_server()
             show_outcome(outcome, get_run_logger(), self._links(outcome))
         except (httpx.HTTPError, ServiceUnavailable) as error:
-            unseen = str(PrefectUnseen(what="tables", reason=error))
-            self._listener.warn(unseen)
-            LOG.warning("%s", unseen)
+            warning = str(PrefectUnseen(what="tables", reason=error))
+            self._listener.warn(warning)
+            LOG.warning("%s", warning)
 
     def _links(self, outcome: Outcome) -> dict[str, str]:
         if self._workspace is None or outcome.publication is None:
@@ -119,7 +125,7 @@ class PrefectOrchestrator(Orchestrator):
             return {}
 
     def close(self) -> None:
-        """Send the last progress."""
+        """Send the final progress update."""
         if self._progress is not None:
             self._progress.close()
             self._progress = None
@@ -127,14 +133,17 @@ class PrefectOrchestrator(Orchestrator):
 
 @dataclass
 class FlowWork:
-    """What a flow run is to do, and how that has gone. It is kept here in case Prefect's server is down."""
+    """The work of a flow run, and how far that work got.
+
+    This state is kept in the process, so that it is available even if Prefect's server is down.
+    """
 
     name: str
     config: ExperimentConfig
     points: Sequence[Point]
     listener: ProgressListener
     named: NamedPlan | None = None
-    """The runs to execute. Without them, the results in the ledger are reported."""
+    """The plan to execute. If None, the results in the ledger are only reported."""
     has_begun: bool = False
     error: BaseException | None = None
 
@@ -144,7 +153,7 @@ class FlowWork:
         return cls(named.name, named.config, named.points, listener, named)
 
 
-def _work_of(
+def _make_work(
     config: ExperimentConfig,
     points: Sequence[Point],
     listener: ProgressListener | None,
@@ -159,12 +168,19 @@ def _work_of(
 
 
 def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
-    """Run an experiment that this process has composed as a flow, or as a subflow of the current one."""
-    _call_flow(_work_of(config, points, None, execute=execute))
+    """Run an experiment as a flow, or as a subflow of the current flow.
+
+    The configuration must have been composed in this process. For the arguments, see `run_as_flow`.
+    """
+    _call_flow(_make_work(config, points, None, execute=execute))
 
 
 def _call_flow(work: FlowWork) -> None:
-    """The parameters of the flow run are a record only, which is shortened to what any server accepts."""
+    """Start a flow run that does the work.
+
+    The parameters of the flow run are for information only. If they are too large for a Prefect
+    server with default settings, they are shortened.
+    """
     config = work.config
 
     @flow(
@@ -177,7 +193,10 @@ def _call_flow(work: FlowWork) -> None:
         with attending():
             run_in_flow(work)
 
-    record = config.model_dump(mode="json"), [each.model_dump(mode="json") for each in work.points]
+    record = (
+        config.model_dump(mode="json"),
+        [point.model_dump(mode="json") for point in work.points],
+    )
     if len(json.dumps(record)) > MAX_RECORD_BYTES:
         record = config.model_dump(mode="json", include={"workspace", "experiment"}), []
     recorded(work.name, *record)
@@ -185,7 +204,11 @@ def _call_flow(work: FlowWork) -> None:
 
 @contextmanager
 def attending() -> Iterator[None]:
-    """Send the heartbeats of the current flow run, and keep its page free of noise and of an earlier try."""
+    """Send the heartbeats of the current flow run during the block, and keep its page tidy.
+
+    Uninformative log messages are filtered out. If the flow run is a retry, the output of the
+    earlier try is cleared from the page.
+    """
     for name in ("prefect.flow_runs", "prefect.task_runs"):
         logging.getLogger(name).addFilter(prefect_tasks.is_worth_reading)
     with heartbeats():
@@ -195,7 +218,7 @@ def attending() -> Iterator[None]:
 
 
 def run_in_flow(work: FlowWork) -> None:
-    """Do the work as that of the current flow run."""
+    """Run or report an experiment within the current flow run."""
     config = work.config
     listener = work.listener
     prepare_environment(config.workspace)
@@ -225,25 +248,32 @@ def run_as_flow(
 ) -> None:
     """Run the flow in this process. The work continues if Prefect's server stops.
 
+    Args:
+        config: The configuration of the experiment.
+        points: The points to run. If empty, the configuration itself is the only point.
+        execute: If false, simulate nothing and report the stored results.
+        listener: Receives progress events.
+
     Raises:
-        ServiceUnavailable: the server does not answer at the beginning.
-        QuorumlabError: as `run_experiment`.
+        ServiceUnavailable: the server does not respond at the start.
+        QuorumlabError: see `run_experiment`.
     """
-    _run_as_flow(_work_of(config, points, listener, execute=execute))
+    _run_as_flow(_make_work(config, points, listener, execute=execute))
 
 
 def run_named_as_flow(named: NamedPlan, listener: ProgressListener) -> None:
-    """Do what `run_as_flow` does, for an experiment that has its plan and its name."""
+    """Like `run_as_flow`, for an experiment that is already planned and named."""
     _run_as_flow(FlowWork.of(named, listener))
 
 
 @logged_in()
 def _run_as_flow(work: FlowWork) -> None:
     expect_server()
-    # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a second.
-    quiet = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
+    # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a
+    # second.
+    settings = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
     try:
-        with temporary_settings(quiet):
+        with temporary_settings(settings):
             _call_flow(work)
     except httpx.HTTPError as error:
         UNDELIVERABLE.set()

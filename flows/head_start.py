@@ -1,12 +1,14 @@
-"""What the command `quorumlab` imports and starts before it loads a user's model.
+"""Import libraries and start child processes early, before `quorumlab` loads a user's model.
 
-A sweep needs Prefect's server, Great Expectations, MLflow, a drawing engine and its workers. They share
-most of their libraries, so the driver imports those once, and all are forks: see `tasks.fork_servers`.
-Prefect's server and Great Expectations take longest to import their own code. So they begin at once,
-while the model is loaded and tried.
-Nothing here writes to the workspace, because the settings have not been checked yet.
+A sweep needs processes for Prefect's server, Great Expectations, MLflow, plotting and the workers.
+These processes share most of their libraries, so the driver imports the libraries once and forks
+the processes (see `tasks.fork_servers`). Prefect's server and Great Expectations take longest to
+import their remaining code, so they start immediately, while the model is being loaded and tested.
 
-The functions import late on purpose: the order of their imports decides what each fork inherits.
+Nothing here writes to the workspace, because the settings have not been validated yet.
+
+The imports are inside the functions on purpose: their order determines which modules each forked
+process inherits.
 """
 
 from __future__ import annotations
@@ -28,7 +30,10 @@ DECISIVE = ("workspace", "executor", "orchestrator", "output", "validation")
 
 
 def import_shared_libraries() -> None:
-    """Import what every command shares with its children. Call it before anything is composed or opened."""
+    """Import the modules that every command shares with its child processes.
+
+    Call this function before composing a configuration or opening anything.
+    """
     if not _is_the_command() or fork_server() is not None:
         return
     allow_forks()
@@ -39,9 +44,13 @@ def import_shared_libraries() -> None:
 
 
 def start_services(values: Mapping[str, Any]) -> None:
-    """Import the libraries that some unchecked settings will need, and start the slow children.
+    """Import the libraries that the settings will need, and start the slow child processes.
 
-    `run` calls it before the model is loaded, and the launch calls it for the other commands.
+    The command `run` calls this function before the model is loaded. For the other commands,
+    `launch_study` calls it.
+
+    Args:
+        values: The settings, not yet validated. Only the keys in `DECISIVE` are read.
     """
     if fork_server() is None or _setting(values, "executor", "kind") == "slurm":
         return
@@ -54,18 +63,18 @@ def start_services(values: Mapping[str, Any]) -> None:
     from quorumlab.tasks.validation.ledger_rules import VALIDATOR
 
     workspace = Path(str(values.get("workspace")))
-    prepare_environment(workspace)  # Prefect reads it when it is imported
+    prepare_environment(workspace)  # Prefect reads the environment on import
     if may_fork():
         with importing_for_children():
             _import((*OF_HELPERS, "prefect.flow_engine"))
     build_server(workspace)
-    has_own_checks = _setting(values, "validation", "expectations")  # the driver applies those
-    if _setting(values, "validation", "mode") != "off" and not has_own_checks:
+    has_user_checks = _setting(values, "validation", "expectations")  # they run in the driver
+    if _setting(values, "validation", "mode") != "off" and not has_user_checks:
         VALIDATOR.start()
 
 
 def _is_the_command() -> bool:
-    """Return whether the process began as `quorumlab`, and not as a user's program that calls it."""
+    """Return whether this process is the `quorumlab` command, rather than a user's program."""
     program = Path(getattr(sys.modules["__main__"], "__file__", ""))
     return program.name == "quorumlab" or program.parts[-3:] == ("flows", "cli", "main.py")
 
@@ -76,5 +85,5 @@ def _import(modules: tuple[str, ...]) -> None:
 
 
 def _setting(values: Mapping[str, Any], section: str, key: str) -> Any:
-    found = values.get(section)
-    return found.get(key) if isinstance(found, Mapping) else None
+    section_values = values.get(section)
+    return section_values.get(key) if isinstance(section_values, Mapping) else None

@@ -1,20 +1,23 @@
-"""The way from a composed study to its results, which every entry point takes.
+"""The steps from a composed study to its results, which all entry points share.
 
 The command line, Python, Prefect's forms, schedules and SLURM's jobs all go through the same steps:
 
 1. *Compose* (`flows.config.compose`): Hydra merges the settings, and a sweep becomes points.
 2. *Bind* (`Preparation.complete`, within composing): the model's project is frozen and the model is
-   tried, because its parameters and their defaults are part of the settings.
-3. *Plan* (`prepare`): the points become runs. Their keys give the experiment's key.
-4. *Name* (`prepare`): the experiment gets its name, and the stored experiment of that name decides
-   whether the new one continues it or starts over. The stage `register` confirms that under the lock.
-5. *Run* (`launch_study` for a terminal, `flows.deployed` within a flow run): see `flows.experiment`.
+   briefly tested, because its parameters and their defaults are part of the settings.
+3. *Plan* (`prepare`): the points become runs. The experiment's key is derived from the run keys.
+4. *Name* (`prepare`): the experiment gets its name, and is compared with any stored experiment of
+   that name, to decide whether to continue the stored experiment or to start over. The stage
+   `register` confirms the decision while it holds the experiment's lock.
+5. *Run* (`launch_study` for a terminal, `flows.deployed` within a flow run): see
+   `flows.experiment`.
 
-Until step 5, nothing is written to the workspace. So a mistake costs seconds, and leaves nothing behind.
+Until step 5, nothing is written to the workspace. So a mistake costs seconds, and leaves nothing
+behind.
 
-For example, a user repeats a command whose runs all have results. Step 4 finds the stored experiment
-and marks the plan as complete, so the checks that only new runs need are skipped. Step 5 then finds
-nothing to simulate, starts no executor, and shows the answer from the ledger.
+For example, a user repeats a command whose runs all have results. Step 4 finds the stored
+experiment and marks the plan as complete, so the checks that only new runs need are skipped. Step 5
+then finds nothing to simulate, starts no executor, and shows the answer from the ledger.
 """
 
 from __future__ import annotations
@@ -69,9 +72,9 @@ from quorumlab.tasks.plan import plan_experiment, renewed
 
 KEEP_OLD = "Keep it under a dated name, and run again?"
 Naming = Callable[[ExperimentConfig, Plan], str | None]
-"""Returns the name of a planned experiment, or None to keep the plan's."""
+"""A function that returns a name for a planned experiment, or None to keep the plan's name."""
 _said: set[str] = set()
-"""Warnings that were shown already. A program that runs many experiments gets each only once."""
+"""Warnings already shown. A program that runs many experiments sees each warning only once."""
 
 
 def prepare(
@@ -81,9 +84,14 @@ def prepare(
     naming: Naming = name_apart,
     may_ask: bool = False,
 ) -> NamedPlan:
-    """Plan and name an experiment, and check all that can be checked before anything is written.
+    """Plan and name an experiment, and run all checks that are possible before writing anything.
 
-    With `may_ask`, a user at a terminal decides what becomes of another experiment of that name.
+    Args:
+        config: The configuration of the experiment.
+        points: The points to run.
+        naming: Chooses the name of the planned experiment.
+        may_ask: Whether to ask the user at a terminal if a different experiment with the same name
+            should be kept under a dated name.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
@@ -120,7 +128,7 @@ def keeping_old(config: ExperimentConfig) -> ExperimentConfig:
 
 
 def _has_all_results(named: NamedPlan) -> bool:
-    """Return whether nothing is left to simulate. The model is not needed then."""
+    """Return whether nothing is left to simulate, in which case the model is not needed."""
     use = named.use
     plan = named.plan
     if use is None or use.existing is None or use.way != Way.SAME:
@@ -146,12 +154,23 @@ def launch_study(
     waits: bool = True,
     as_submitted: Mapping[str, Any] | None = None,
 ) -> tuple[str, RunFailed | None]:
-    """Run a study of any kind. Return the name that its results have, and the error if runs failed.
+    """Run a study of any kind.
 
-    Without `waits`, return as soon as SLURM has taken a job. For `as_submitted`, see `Session`.
+    Args:
+        config: The configuration of the experiment.
+        points: The points to run.
+        console: The console for output. It is used only if `terminal` is not given.
+        may_ask: Whether the user may be asked about a name conflict. See `prepare`.
+        terminal: Shows the progress and the answer.
+        waits: If false, return as soon as SLURM has accepted the job.
+        as_submitted: The user's original version of the settings that a SLURM job has adapted to
+            its nodes. See `Session.as_submitted`.
+
+    Returns:
+        The name under which the results are stored, and the error if runs failed (otherwise None).
 
     Raises:
-        UserError: before anything is started or written.
+        UserError: the study is invalid. This is raised before anything is started or written.
     """
     start_services(config.model_dump(include={*DECISIVE}))
     with TemporaryFolder() as tables:
@@ -195,7 +214,7 @@ def _run_here(named: NamedPlan, terminal: Terminal) -> None:
         begin_server(config.workspace)
         with terminal.console.status("starting Prefect"):
             use_server(terminal.warn)
-            import_module("quorumlab.flows.flow_run")  # Prefect then adds its handlers of logs
+            import_module("quorumlab.flows.flow_run")  # Prefect then adds its log handlers
             quiet_prefect_console()
     with cleaning_afterwards(config, terminal.console), terminal.display:
         if not named.is_complete:

@@ -1,7 +1,10 @@
-"""Restore the tables that an experiment's runs have lost. Their hashes prove that they are the same.
+"""Restore missing or truncated tables of an experiment's runs.
 
-They are restored in place. A new attempt would change the times of a finished experiment, and also its
-results if the model ignores its seed. `flows/experiment.py` calls this.
+The runs are simulated again, and the stored hashes prove that the new tables equal the lost tables.
+
+The tables are restored in place. A new attempt would change the recorded times of a finished
+experiment, and also its results if the model ignores its seed. `flows/experiment.py` calls this
+module.
 """
 
 from __future__ import annotations
@@ -24,11 +27,11 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.session import Session
 
 NOTES = 10
-"""Lines of progress, at most."""
+"""Maximum number of progress messages."""
 
 
 def restore_lost_tables(session: Session) -> None:
-    """Simulate the runs again whose tables are missing or cut off, and store only those tables."""
+    """Repeat the runs whose tables are missing or truncated, and store only those tables."""
     ledger = session.ledger
     if not (lost := runs_with_lost_tables(ledger, session.name)):
         return
@@ -48,14 +51,14 @@ def restore_lost_tables(session: Session) -> None:
 
 
 def runs_with_lost_tables(ledger: Ledger, name: str) -> list[RunRow]:
-    """Return the results of an experiment that have lost a table, by point and replicate."""
+    """Return an experiment's runs that have lost a table, sorted by point and replicate."""
     files = RunFiles(ledger.workspace)
     rows = each_run(ledger, name, may_have_detail(TABLES))
-    lost = [row for row in rows if descriptions(row.details) and _lost(files, row)]
+    lost = [row for row in rows if descriptions(row.details) and _lost_table_names(files, row)]
     return sorted(lost, key=lambda row: (row.point, row.replicate))
 
 
-def _lost(files: RunFiles, row: RunRow) -> list[str]:
+def _lost_table_names(files: RunFiles, row: RunRow) -> list[str]:
     return lost_tables(files.of(row.run_key, row.horizon, row.attempt), row.details)
 
 
@@ -63,10 +66,10 @@ def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
     if spec is None:
         raise UserError("the code that simulates it has changed")
     (last,) = deque(simulate(replace(spec, max_seconds=math.inf)), maxlen=1)
-    names = _lost(files, row)
+    names = _lost_table_names(files, row)
     folder = files.of(row.run_key, row.horizon, row.attempt)
-    if others := set(names).intersection(differing_tables(row.details, last.details)):
-        raise UserError(f"its repetition gives other cells in {listed(sorted(others))}")
+    if differing := set(names).intersection(differing_tables(row.details, last.details)):
+        raise UserError(f"its repetition gives other cells in {listed(sorted(differing))}")
     for name in names:
         file = table_file(name, descriptions(last.details))
         content = last.files.get(file) or last.large_files[file].path.read_bytes()

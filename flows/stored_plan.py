@@ -18,7 +18,13 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 def stored_plan(
     ledger: Ledger, experiment: Experiment, rows: Iterable[RunRow] | None = None
 ) -> Plan:
-    """Return the plan of an experiment, including every replicate in the ledger, or at least `rows`."""
+    """Return the plan of a stored experiment.
+
+    Args:
+        ledger: The ledger that holds the experiment.
+        experiment: The stored experiment.
+        rows: The runs that the plan must include at least. By default, all runs of the experiment.
+    """
     rows = each_run(ledger, experiment.name) if rows is None else rows
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
@@ -27,7 +33,10 @@ def stored_plan(
 
 
 def stored_spec(plan: Plan, row: RunRow) -> RunSpec | None:
-    """Return a stored run from its experiment's plan; None if today's code gives it another key."""
+    """Return the specification of a stored run from its experiment's plan.
+
+    Return None if the plan lacks the run, or if the current code gives the run a different key.
+    """
     for runs in plan.runs.by_point:
         if runs.point == row.point and row.replicate in runs.replicates:
             (spec,) = runs.only([row.replicate])

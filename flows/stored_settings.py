@@ -1,4 +1,4 @@
-"""The settings and points of an experiment in the ledger, as a command needs them to run it again."""
+"""Read the settings and points of a stored experiment, so that a command can run it again."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from quorumlab.sim_core.system.folders.workspace import read_ledger_settings
 
 
 def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, list[Point]]:
-    """Return configuration and points of an experiment in the ledger.
+    """Return the configuration and points of an experiment in the ledger.
 
     Raises:
-        UserError: there is no such experiment, or a plug-in that it needs is gone.
+        UserError: there is no such experiment, or a required plug-in is no longer installed.
     """
     with opened(workspace) as (_, ledger):
         points = stored_points(find_experiment(ledger, name))[1]
@@ -28,11 +28,11 @@ def stored_config(workspace: Path, name: str) -> ExperimentConfig:
     Raises:
         UserError: there is no such experiment.
     """
-    with opened(workspace) as (place, ledger):
+    with opened(workspace) as (opened_workspace, ledger):
         config = readable_config(find_experiment(ledger, name))
     section = config.experiment.model_copy(update={"name": name})
-    changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
-    settings = read_ledger_settings(place)
+    changes: dict[str, object] = {"experiment": section, "workspace": opened_workspace.folder}
+    settings = read_ledger_settings(opened_workspace)
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
         changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
     return config.model_copy(update=changes)

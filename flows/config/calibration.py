@@ -29,8 +29,8 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
             "Run them afterwards, with uncertainty.table=NAME_OF_THE_CALIBRATION"
         )
     file = project_folder() / Path(settings.data).expanduser()
-    named = [*(settings.rows or settings.columns or filter(None, [settings.time]))]
-    cells = cells_of_setting("calibrate.data", file, settings.sheet, columns=named)
+    named_columns = [*(settings.rows or settings.columns or filter(None, [settings.time]))]
+    cells = cells_of_setting("calibrate.data", file, settings.sheet, columns=named_columns)
     try:
         observed = observed_in(cells, settings, config.output.time)
     except UserError as error:
@@ -43,24 +43,24 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
 
 
 def change_of_data(config: ExperimentConfig) -> str | None:
-    """Return a warning if the file of a stored calibration has other observations today."""
+    """Return a warning if the observations in a stored calibration's data file have changed."""
     try:
-        today = with_observations(config, ()).calibrate
-    except UserError:  # it is gone or unreadable, so nobody expects it to count
+        current = with_observations(config, ()).calibrate
+    except UserError:  # the file is missing or unreadable, so nobody expects it to be used
         return None
-    if today.identity() == config.calibrate.identity():
+    if current.identity() == config.calibrate.identity():
         return None
     return (
-        f"{today.data} has changed since this calibration began, but it keeps the data that it began "
+        f"{current.data} has changed since this calibration began, but it keeps the data that it began "
         "with. To fit today's data, use quorumlab calibrate with another name"
     )
 
 
 def expect_calibration(config: ExperimentConfig) -> None:
-    """Check that a configuration is that of a calibration.
+    """Check that a configuration describes a calibration.
 
     Raises:
-        ConfigurationError: it has neither data nor priors.
+        ConfigurationError: the configuration has neither data nor priors.
     """
     if not config.calibrate.is_set:
         raise ConfigurationError(

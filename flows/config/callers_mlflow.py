@@ -5,11 +5,13 @@
     with mlflow.start_run(run_name="weekly"):
         quorumlab.run("tracking=mlflow_caller", ...)
 
-They are looked up once, while the configuration is composed, and stored with it. Only the caller's own
-thread has its active run, but another process publishes, and so does a later `resume` or `publish`.
+These choices are looked up once, during composition, and stored in the configuration. The active
+run is visible only in the caller's thread, but the results are published by another process, or by
+a later `resume` or `publish`.
 
-MLflow keeps the store and the experiment in its environment variables, also when they are set in Python.
-So a command that has never imported MLflow need not do it here, which would take seconds.
+MLflow keeps the store and the experiment in its environment variables, even when they are set in
+Python. A command that has not imported MLflow can therefore read them without the import, which
+would take seconds.
 """
 
 from __future__ import annotations
@@ -27,12 +29,16 @@ from quorumlab.tasks.mlflow.client import SQLITE, load_mlflow
 
 
 def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> ExperimentConfig:
-    """Return a configuration that has the caller's choices, or the store that its default passes over."""
+    """Return the configuration with the caller's MLflow choices.
+
+    With `tracking=mlflow_caller`, the caller's store, experiment and run are used. With the default
+    tracking, the caller's store is ignored, and its address is recorded for a warning.
+    """
     tracking = config.tracking
     changes: dict[str, object] = {}
     if tracking.kind == "mlflow_caller":
         store = tracking.uri or _chosen_store() or _default_store()
-        # A password stays in the variable, where `tracking_address` finds it.
+        # A password stays in the environment variable, where `tracking_address` finds it.
         changes = {"uri": None if WITH_PASSWORD.search(store) else store, "caller": _chosen_place()}
     elif tracking.kind == "mlflow_local" and "tracking" not in map(key_of, overrides):
         changes = {"passed_over": without_logins(_chosen_store() or "")}
@@ -40,12 +46,12 @@ def with_callers_mlflow(config: ExperimentConfig, overrides: Sequence[str]) -> E
 
 
 def _chosen_store() -> str | None:
-    """Return the address of the caller's store, if it has named one or has begun to use the default."""
+    """Return the address of the caller's store, if the caller has set one or uses the default."""
     mlflow = sys.modules.get("mlflow")
     if mlflow is not None and (mlflow.is_tracking_uri_set() or _chosen_place() != CallersPlace()):
         return _absolute(mlflow.get_tracking_uri())
-    named = os.environ.get("MLFLOW_TRACKING_URI")
-    return _absolute(named) if named else None
+    address = os.environ.get("MLFLOW_TRACKING_URI")
+    return _absolute(address) if address else None
 
 
 def _default_store() -> str:
@@ -64,7 +70,7 @@ def _chosen_place() -> CallersPlace:
 
 
 def _absolute(address: str) -> str:
-    """Return an address that means the same store in any working folder."""
+    """Return an address that refers to the same store from any working directory."""
     if address.startswith(SQLITE):
         return SQLITE + str(Path(address.removeprefix(SQLITE)).absolute())
     is_folder = ":" not in address and address != "databricks"

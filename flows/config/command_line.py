@@ -1,4 +1,4 @@
-"""Record the command that makes an experiment, in a form that works in a copy of its project."""
+"""Record the command that creates an experiment, so that it works in a copy of the project."""
 
 from __future__ import annotations
 
@@ -25,7 +25,13 @@ OF_THE_MACHINE = (
 def with_command(
     config: ExperimentConfig, overrides: Sequence[str], flags: Sequence[str] = ()
 ) -> ExperimentConfig:
-    """Return a configuration that knows the overrides from which it was composed."""
+    """Return the configuration with the command line that reproduces it in `output.command`.
+
+    Args:
+        config: The composed configuration.
+        overrides: The overrides from which the configuration was composed.
+        flags: Options of the command, such as `-m`.
+    """
     verb = narrator_of(config).command
     words = [
         word.replace(f"{project_folder()}/", "") for word in overrides if _is_of_the_study(word)
@@ -40,7 +46,13 @@ def with_command(
 def with_more_command(
     config: ExperimentConfig, words: Sequence[str], earlier: str | None = None
 ) -> ExperimentConfig:
-    """Return a configuration with one more line in its command."""
+    """Return the configuration with another line appended to its recorded command.
+
+    Args:
+        config: The configuration.
+        words: The arguments of the new command line.
+        earlier: The lines to append to. By default, the configuration's `output.command`.
+    """
     before = config.output.command if earlier is None else earlier
     text = without_logins(f"{before}\n{shlex.join(words)}".strip())
     output = config.output.model_copy(
@@ -55,5 +67,5 @@ def _is_of_the_study(override: str) -> bool:
 
 
 def of_the_study(overrides: Sequence[str]) -> list[str]:
-    """Return the overrides that do not only say where an experiment runs."""
+    """Return the overrides without those that only determine where an experiment runs."""
     return list(filter(_is_of_the_study, overrides))

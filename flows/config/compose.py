@@ -1,14 +1,16 @@
-"""Compose a validated configuration and its points from overrides. The package's docstring has the order.
+"""Compose a validated configuration and its points from overrides.
 
-The overrides that all combinations of a sweep share give the *base* configuration. Each combination is
-then composed as a whole, and its point keeps only the sections that differ from the base. Changing
-single values of the base would not do: an override may choose another file of a group, and
-interpolations may depend on it.
+The package's docstring lists the steps in order.
 
-`points.py` makes the points.
+The overrides that all combinations of a sweep share give the *base* configuration. Each combination
+is then composed as a whole, and its point keeps only the sections that differ from the base.
+Changing individual values of the base would not be enough: an override may choose another file of a
+group, and interpolations may depend on the override.
 
-`load_values` freezes the user's project and tries the model, so the functions here may take seconds
-and raise the model's errors. The planning cache lets all points share one frozen version.
+`points.py` creates the points.
+
+`load_values` freezes the user's project and briefly tests the model, so the functions here may take
+seconds and raise the model's errors. The planning cache lets all points share one frozen version.
 """
 
 from __future__ import annotations
@@ -63,7 +65,7 @@ from quorumlab.sim_core.user_models.variables import ENV_SET
 
 
 class IsOptimisation(ConfigurationError):
-    """The configuration is one for `compose_optimisation`."""
+    """The configuration describes a search, and must be composed by `compose_optimisation`."""
 
 
 @accepting_snapshot()
@@ -79,10 +81,16 @@ def compose_experiment(
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Return the configuration and the points of an experiment.
 
-    With `multirun`, overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`); the points are
-    all combinations, each with the points of the study. `hydra.sweeper.params` is always swept.
-    `preview` gets the first point's unchecked values, before its model is loaded. `points` are added
-    to those of the study. The rows of `given` are swept too, and may each belong to some `parts`.
+    Args:
+        overrides: Overrides in Hydra's grammar, such as `parameters.tills=2`.
+        config_name: The name of the primary file in `conf/`, without its extension.
+        multirun: Whether overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`). The points
+            are all combinations, each combined with every point of the study.
+            `hydra.sweeper.params` is always swept.
+        preview: Called with the first point's unvalidated values, before the model is loaded.
+        points: Named points to add to the study's points, as overrides by label.
+        given: Rows of values from Python. The rows are swept too.
+        parts: For each row of `given`, the names of the parts of the study that contain the row.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value.
@@ -90,19 +98,19 @@ def compose_experiment(
     typed = [
         *overrides,
         *as_typed(given, parts),
-        *(_as_point(label, own) for label, own in (points or {}).items()),
+        *(_as_point(label, words) for label, words in (points or {}).items()),
     ]
     with initialized(overrides, config_name) as (overrides, workspace):
-        common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
+        common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
         common += [word for word in given[0] if all(word in row for row in given)]
-        parts_of_sweeps = [own for _ in sweeps for own in parts or [()] * len(given)]
+        parts_of_sweeps = [part_names for _ in sweeps for part_names in parts or [()] * len(given)]
         sweeps = [[*sweep, *row] for sweep in sweeps for row in given]
         note_policies(itertools.chain(*sweeps, *(points or {}).values()))
         if preview is not None:
             with explained(overrides):
                 preview({**unresolved(config_name, sweeps[0]).values, **workspace})
-        added = checked_points({label: list(own) for label, own in (points or {}).items()})
-        base, study = _base(config_name, common, sweeps[0], added)
+        added = checked_points({label: list(words) for label, words in (points or {}).items()})
+        base, study = _load_base(config_name, common, sweeps[0], added)
         study |= added
         config = experiment_config(base)
         if config.optimise.factors:
@@ -111,22 +119,22 @@ def compose_experiment(
             )
         scenarios = scenarios_of(config, config_name, common, sweeps, study, parts_of_sweeps)
         _warn_of_replaced(overrides, study)
-        made = points_of(config, config_name, common, scenarios)
+        expanded = points_of(config, config_name, common, scenarios)
         if config.design.kind != "none":
             first = config.with_settings(scenarios[0].point.settings) if scenarios else config
             config = with_reading_of_scenarios(config, first)
-        found = made.points
+        all_points = expanded.points
         config = config.model_copy(update=workspace)
-        config = with_table_of_draws(config, [point.settings for point in found] or [{}])
-        config = with_observations(config, found)
+        config = with_table_of_draws(config, [point.settings for point in all_points] or [{}])
+        config = with_observations(config, all_points)
         _warn_of_drawn(config, overrides)
-        say_if_only_offered(config, found)
-        check_variables(config, found, unresolved(config_name, sweeps[0]).values)
-        config, found = with_needed_interpolations(config, found)
-        made = with_shared_points_once(config, made._replace(points=found))
-        config = _with_baseline(config, made)
+        say_if_only_offered(config, all_points)
+        check_variables(config, all_points, unresolved(config_name, sweeps[0]).values)
+        config, all_points = with_needed_interpolations(config, all_points)
+        expanded = with_shared_points_once(config, expanded._replace(points=all_points))
+        config = _with_baseline(config, expanded)
         flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
-        return with_command(with_callers_mlflow(config, overrides), typed, flags), made.points
+        return with_command(with_callers_mlflow(config, overrides), typed, flags), expanded.points
 
 
 def compose_study(
@@ -137,7 +145,15 @@ def compose_study(
     given: Rows = ((),),
     parts: Parts = (),
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Do what `compose_experiment` does, but accept a search too."""
+    """Like `compose_experiment`, but also accept a search, for which no points are returned.
+
+    Args:
+        overrides: Overrides in Hydra's grammar, such as `parameters.tills=2`.
+        multirun: Whether overrides may be sweeps.
+        points: Named points to add to the study's points, as overrides by label.
+        given: Rows of values from Python. The rows are swept too.
+        parts: For each row of `given`, the names of the parts of the study that contain the row.
+    """
     try:
         return compose_experiment(
             overrides, multirun=multirun, points=points, given=given, parts=parts
@@ -160,10 +176,12 @@ def _flags(config_name: str, *, multirun: bool = False) -> list[str]:
 
 
 def _with_baseline(config: ExperimentConfig, study: StudyPoints) -> ExperimentConfig:
-    """Return a configuration whose baseline is a point. A name of the study means its first point.
+    """Return the configuration with its baseline resolved to the label of a point.
+
+    If the baseline is a named point of the study that expands to several points, the first is used.
 
     Raises:
-        ConfigurationError: The baseline is neither.
+        ConfigurationError: the baseline is neither a label nor a named point of the study.
     """
     baseline = config.comparison.baseline
     if baseline is None or not study.points:
@@ -189,11 +207,12 @@ def compose_optimisation(
     """Return the configuration of an optimisation, with the settings of each group choice.
 
     Raises:
-        ConfigurationError: an unknown key or choice, a wrong type or value, or points of another kind.
+        ConfigurationError: an unknown key or choice, a wrong type or value, or the study also has
+            named points, a sweep or a design.
     """
     typed = [*overrides, *given]
     with initialized(overrides, config_name) as (overrides, workspace):
-        overrides, sweeps = _sweeps(config_name, overrides, multirun=False)
+        overrides, sweeps = _expand_sweeps(config_name, overrides, multirun=False)
         overrides += given
         values, study = load_values(config_name, overrides)
         config = experiment_config(values).model_copy(update=workspace)
@@ -212,24 +231,26 @@ def compose_optimisation(
 def job_values(
     overrides: Sequence[str], *, config_name: str = "config", multirun: bool = False
 ) -> dict[str, Any]:
-    """Return what `--cfg job` prints: resolved values with the model's defaults, and a sweep as points.
+    """Return the values that `--cfg job` prints.
+
+    Interpolations are resolved, the model's defaults are included, and a sweep is shown as points.
 
     Raises:
         ConfigurationError: an unknown key or choice.
     """
     with initialized(overrides, config_name) as (overrides, workspace):
-        common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
+        common, sweeps = _expand_sweeps(config_name, overrides, multirun=multirun)
         has_no_program = "model=external" in common and "program" not in map(key_of, overrides)
         values, study = (
             read_values(config_name, common)
             if has_no_program
-            else _base(config_name, common, sweeps[0], {})
+            else _load_base(config_name, common, sweeps[0], {})
         )
         if len(sweeps) > 1:
             scenarios = scenarios_of(experiment_config(values), config_name, common, sweeps, study)
             study = {
-                each.point.label: [word for word in each.overrides if word not in common]
-                for each in scenarios
+                scenario.point.label: [word for word in scenario.overrides if word not in common]
+                for scenario in scenarios
             }
     values.pop(INTERPOLATIONS, None)
     return values | {key: str(path) for key, path in workspace.items()} | {"points": study}
@@ -237,7 +258,9 @@ def job_values(
 
 def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) -> None:
     for word in overrides:
-        is_replaced = all(key_of(word) in map(key_of, own) for own in study.values())
+        is_replaced = all(
+            key_of(word) in map(key_of, point_overrides) for point_overrides in study.values()
+        )
         if study and is_replaced and "={" not in word:
             text = (
                 f"{shortened(word)} has no effect, because every point of the study sets this key"
@@ -245,7 +268,7 @@ def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) 
             print(f"quorumlab: warning: {text}", file=sys.stderr)
 
 
-def _sweeps(
+def _expand_sweeps(
     config_name: str, overrides: list[str], *, multirun: bool
 ) -> tuple[list[str], list[list[str]]]:
     """Return the overrides that all combinations share, and those of each combination."""
@@ -254,7 +277,7 @@ def _sweeps(
     with explained(overrides):
         settings = unresolved(config_name, typed[0]).hydra
         if len(typed) > 1 and not multirun and settings["mode"] != RunMode.MULTIRUN:
-            unresolved(config_name, overrides)  # Hydra explains the commas
+            unresolved(config_name, overrides)  # raises Hydra's error about the commas
     params = [f"{key}={value}" for key, value in (settings["sweeper"]["params"] or {}).items()]
     refuse_hostile(params, source="hydra.sweeper.params: ")
     if params:
@@ -264,18 +287,22 @@ def _sweeps(
     return [word for word in sweeps[0] if all(word in sweep for sweep in sweeps)], sweeps
 
 
-def _base(
+def _load_base(
     config_name: str, common: list[str], first: list[str], added: Mapping[str, list[str]]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
-    """Load what the points share. If the sweep supplies the model or required values, load its start."""
+    """Load the values that all points share, and the study's points.
+
+    If the sweep supplies the model or required values, its first combination is loaded instead.
+    """
     swept = [word for word in first if word not in common]
     if any(key_of(word) == "model" or isinstance(word, Given) for word in swept):
         return load_values(config_name, first)
-    # `scenarios_of` says that these keys cannot be swept. Without them, the base would call them missing.
+    # `scenarios_of` reports that these keys cannot be swept. A base without these keys would report
+    # them as missing instead.
     if any(key_of(word).startswith(("experiment.", "comparison.")) for word in swept):
         return load_values(config_name, first)
-    if first != common:  # a model that is tried out gets these values, and not its defaults
-        with suppress(ConfigurationError):  # the point itself reports it
+    if first != common:  # test the model with these values, not with its defaults
+        with suppress(ConfigurationError):  # reported when the point is composed
             load_values(config_name, first)
     try:
         return load_values(config_name, common)
@@ -284,11 +311,10 @@ def _base(
             study = checked_points(
                 unresolved(config_name, first).values.get("points") or {}
             ) | dict(added)
-        if study and "Interpolation key" in str(
-            error
-        ):  # only the points set the key that it refers to
+        # The interpolation may refer to a key that only the points set.
+        if study and "Interpolation key" in str(error):
             return load_values(config_name, [*first, *first_settings(study)])
-        # The model may not be imported without the variables that the points set.
+        # Importing the model may fail without the environment variables that the points set.
         variables = [w for w in next(iter(study.values()), []) if key_of(w).startswith(ENV_SET)]
         variables = expand(list(map(for_hydra, variables)))[0]
         if first == common and not variables:

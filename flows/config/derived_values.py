@@ -1,15 +1,17 @@
-"""Keep the interpolations that must follow values which are set after Hydra has composed.
+"""Keep the interpolations that depend on values which are set after Hydra's composition.
 
-Hydra resolves an interpolation once. But a design, a search or a draw sets its values later, without
-Hydra. For example, with `parameters.staff=${parameters.tills}`, a run that draws 3 tills must also get
-a staff of 3, and not the number that Hydra saw.
+Hydra resolves an interpolation once. But a design, a search or a draw sets its values later,
+without Hydra. For example, with `parameters.staff=${parameters.tills}`, a run that draws 3 tills
+must also get a staff of 3, and not the number that Hydra resolved.
 
-1. `interpolations_in` adds the texts of the model's interpolations to its settings, in the field
-   `interpolations`, with the values outside the model's sections that they refer to.
-2. `sim_core.runs.derived` applies those texts whenever a value is set. It can only follow plain
-   references and formulas, and `why_composed` says why a key needs Hydra instead.
-3. `with_needed_interpolations` finally drops the texts that follow no drawn or searched key. The field
-   is part of the run keys, so a value must give the same key whether it was typed or interpolated.
+1. `interpolations_in` adds the model's unresolved interpolations to the field `interpolations` of
+   its settings, together with the values outside the model's sections that they refer to.
+2. `sim_core.runs.derived` evaluates those interpolations whenever a value is set. That module
+   supports only plain references and formulas. `why_composed` returns the reason if a key needs
+   Hydra instead.
+3. `with_needed_interpolations` finally drops the interpolations that depend on no drawn or searched
+   key. The field is part of the run keys, and a value must give the same run key whether it was
+   typed or interpolated.
 """
 
 from __future__ import annotations
@@ -36,23 +38,32 @@ from quorumlab.sim_core.runs.derived import (
 from quorumlab.sim_core.runs.plan import Point
 
 WITHOUT_EFFECT = {"workspace", "resources"}
-"""Settings of a model that change no result."""
+"""Settings of a model that do not affect its results."""
 
 
 def interpolations_in(model: str, unresolved: Values, resolve: Callable[[], Values]) -> Values:
-    """Return the field `interpolations` for a model's settings, with all that they use; or nothing."""
-    own = _sections_of(model)
-    if not (used := _used_by(own, texts_in(unresolved))):
+    """Return the field `interpolations` for a model's settings, or {} if there are none.
+
+    Args:
+        model: The name of the model.
+        unresolved: The composed values, with interpolations still unresolved.
+        resolve: Returns the resolved values. It is called only if an interpolation refers to a
+            value outside the model's sections.
+    """
+    model_sections = _sections_of(model)
+    if not (used := _used_by(model_sections, texts_in(unresolved))):
         return {}
-    sources = {source for each in used.items() for source in sources_in(*each)}
-    outside = [key for key in sorted(sources | used.keys()) if key and not is_within(key, own)]
+    sources = {source for item in used.items() for source in sources_in(*item)}
+    outside = [
+        key for key in sorted(sources | used.keys()) if key and not is_within(key, model_sections)
+    ]
     resolved = resolve() if outside else {}
     context = {key: value for key in outside if (value := part_at(resolved, key)) is not ABSENT}
     return {INTERPOLATIONS: {"texts": used, "context": context}}
 
 
 def texts_in(unresolved: Mapping[str, Any]) -> dict[str, str]:
-    """Return the values that have an interpolation, by their dotted keys."""
+    """Return the strings that contain an interpolation, by their dotted keys."""
     return {key: v for key, v in leaves(unresolved) if isinstance(v, str) and "${" in v}
 
 
@@ -61,21 +72,24 @@ def _sections_of(model: str) -> set[str]:
 
 
 def _used_by(keys: set[str], texts: Mapping[str, str]) -> dict[str, str]:
-    """Return the interpolations of some keys and sections, and those that they depend on."""
-    found = {key: text for key, text in texts.items() if overlap([key], keys)}
-    wider = keys.union(*(sources_in(*each) for each in found.items()))
-    return found if wider == keys else _used_by(wider, texts)
+    """Return the interpolations of the given keys and sections, and those they depend on."""
+    used = {key: text for key, text in texts.items() if overlap([key], keys)}
+    keys_and_sources = keys.union(*(sources_in(*item) for item in used.items()))
+    return used if keys_and_sources == keys else _used_by(keys_and_sources, texts)
 
 
 def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
-    """Return why only Hydra can set a key, and what else to do. None if `with_values` can."""
+    """Return why only Hydra can set a key, with advice for the user.
+
+    Return None if `with_values` can set the key without Hydra.
+    """
     texts = settings.get(INTERPOLATIONS, {}).get("texts", {})
-    early = {"simulation.steps"}
+    needed_early = {"simulation.steps"}
     if settings["model"] == "external":  # these decide how the model is loaded and called
-        early = _sections_of("external") - {"parameters", "intervention"}
+        needed_early = _sections_of("external") - {"parameters", "intervention"}
     for follower, text in following(texts, [key]).items():
         start = f"{follower} is {text}"
-        if overlap([follower], early):
+        if overlap([follower], needed_early):
             return f"{start}, but must be known before the runs are planned. Give it a fixed value"
         if not is_plain(text) or "" in sources_in(follower, text):
             return (
@@ -94,29 +108,29 @@ def why_composed(settings: Mapping[str, Any], key: str) -> str | None:
 def with_needed_interpolations(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, list[Point]]:
-    """Keep only the interpolations of values that are drawn or searched for. Run keys contain them.
+    """Keep only the interpolations that depend on drawn or searched keys, as run keys hash them.
 
     Raises:
-        ConfigurationError: a value cannot follow such a key.
+        ConfigurationError: such an interpolation cannot be evaluated without Hydra.
     """
     keys = [*config.drawn_keys, *config.optimise.factors]
     base = config.model_dump(mode="json")
-    of_base = {} if points else needed_interpolations(base, keys)
-    found = []
+    base_interpolations = {} if points else needed_interpolations(base, keys)
+    updated_points = []
     for point in points:
         settings = {key: part for key, part in point.settings.items() if key != INTERPOLATIONS}
-        if own := needed_interpolations(base | point.settings, keys):
-            settings[INTERPOLATIONS] = own
+        if needed := needed_interpolations(base | point.settings, keys):
+            settings[INTERPOLATIONS] = needed
         derived = tuple((base | point.settings).get(INTERPOLATIONS, {}).get("texts", {}).items())
-        found.append(point.model_copy(update={"settings": settings, "derived": derived}))
-    return config.model_copy(update={INTERPOLATIONS: of_base}), found
+        updated_points.append(point.model_copy(update={"settings": settings, "derived": derived}))
+    return config.model_copy(update={INTERPOLATIONS: base_interpolations}), updated_points
 
 
 def needed_interpolations(settings: Mapping[str, Any], keys: Collection[str]) -> Values:
-    """Return the part of the field `interpolations` that follows some keys.
+    """Return the part of the field `interpolations` that depends on the given keys.
 
     Raises:
-        ConfigurationError: a value cannot follow one of them.
+        ConfigurationError: one of these interpolations cannot be evaluated without Hydra.
     """
     needed = only_following(settings.get(INTERPOLATIONS, {}), keys)
     for key in keys if needed else ():

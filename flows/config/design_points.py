@@ -33,8 +33,13 @@ def design_points(
 ) -> list[Point]:
     """Return the points of a configuration's design, each validated like any other point.
 
-    Their settings are those that differ from `base`, by default the configuration itself.
-    `unresolved` has its interpolations, by which variables and resources follow a factor.
+    Args:
+        config: The configuration that has the design.
+        compose: Composes the configuration with additional overrides.
+        base: Each point stores the settings that differ from this configuration. By default,
+            `config`.
+        unresolved: The composed values with unresolved interpolations. They show whether
+            environment variables or resources depend on a factor.
 
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
@@ -73,17 +78,17 @@ def design_points(
 
 
 def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    """Return the configuration itself, and a row for each value of a factor that it does not have."""
+    """Return a row for the base configuration, and a row for each other value of each factor."""
     rows = [(KEEP,) * len(design.factors)]
     for key, factor in design.factors.items():
-        own = value_at(base, f"{key}.kind" if is_group(key) else key)
-        others = (value for value in ends_of(factor) if value != own)
-        rows += [tuple(v if k == key else KEEP for k in design.factors) for v in others]
+        base_value = value_at(base, f"{key}.kind" if is_group(key) else key)
+        other_values = (value for value in ends_of(factor) if value != base_value)
+        rows += [tuple(v if k == key else KEEP for k in design.factors) for v in other_values]
     return rows
 
 
 def _labels(keys: Sequence[str], rows: Sequence[Sequence[Any]]) -> list[str]:
-    """Return labels that name the values of each row, or numbers if those are too long."""
+    """Return labels that name the values of each row, or numbers if too long or not unique."""
     labels = [
         "_".join(_label(k, v) for k, v in zip(keys, row, strict=True) if v is not KEEP) or "base"
         for row in rows
@@ -106,9 +111,16 @@ def checked_maker(
     place: str,
     composed: Sequence[str] = (),
 ) -> PointMaker:
-    """Return a maker of points for factors, after checking them on some rows.
+    """Return a `PointMaker` for the factors, after checking the factors on the given rows.
 
-    Hydra composes each value of the factors in `composed`, as it does each choice of a group.
+    Args:
+        config: The configuration that the points modify.
+        factors: The factors, by dotted key.
+        rows: The rows to check, each with one value per factor.
+        compose: Composes the configuration with additional overrides.
+        place: The setting that defines the factors, for error messages.
+        composed: The factors whose values Hydra must compose, as it does for the choices of a
+            group.
 
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
@@ -125,7 +137,7 @@ def checked_maker(
 
 
 def is_group(key: str) -> bool:
-    """Return whether a key is that of a group of choices, such as `adversary`."""
+    """Return whether a key names a Hydra config group, such as `executor`."""
     return key.isidentifier() and key in groups()
 
 
@@ -133,7 +145,8 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
     """Run the checks of factors that need no configuration.
 
     Raises:
-        ConfigurationError: a factor never changes a result, or a value of a group is not one of its choices.
+        ConfigurationError: a factor cannot affect results, or a value of a group is not one of its
+            choices.
     """
     for key, factor in factors.items():
         if key == "simulation.steps":
@@ -144,10 +157,10 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
                 f"{key} never changes a result, or is the same for the whole experiment", key=place
             )
         names = choices_of(key) if is_group(key) else []
-        others = [f for f in factor if f not in names] if isinstance(factor, list) else [factor]
-        if names and others:
+        invalid = [f for f in factor if f not in names] if isinstance(factor, list) else [factor]
+        if names and invalid:
             raise ConfigurationError(
-                f"{key} is a group and takes a list of its choices, not {shown(others[0])}. "
+                f"{key} is a group and takes a list of its choices, not {shown(invalid[0])}. "
                 f"Choose from {', '.join(names)}",
                 key=place,
             )

@@ -1,4 +1,4 @@
-"""Values from Python. They take the place of overrides, but Hydra never reads them."""
+"""Values passed from Python. They act like overrides, but Hydra never parses them."""
 
 from __future__ import annotations
 
@@ -14,17 +14,20 @@ from quorumlab.sim_core.schema import copied
 
 
 class Given(str):
-    """A key with its value. Its text is that of an override, for labels and the recorded command."""
+    """A key with its value from Python.
+
+    The string itself is the equivalent override, which is used for labels and the recorded command.
+    """
 
     __slots__ = ("key", "value")
     key: str
     value: Any
 
     def __new__(cls, key: str, value: Any) -> Self:
-        """Take a value that JSON can hold."""
+        """Create the override. `value` must be serialisable as JSON."""
         try:
             text = override_value(value)
-        except ConfigurationError:  # Hydra's grammar has no such keys
+        except ConfigurationError:  # Hydra's grammar cannot express a key in the value
             text = json.dumps(value)
         self = super().__new__(cls, f"{key}={text}")
         self.key = key
@@ -33,23 +36,23 @@ class Given(str):
 
     @property
     def is_inert(self) -> bool:
-        """Whether it may be present while interpolations are resolved."""
+        """Whether the value can safely be present while interpolations are resolved."""
         return not ("${" in self or "???" in self or not_data(self))
 
 
 Rows = Sequence[Sequence[Given]]
 """The values of each point."""
 Parts = Sequence[tuple[str, ...]]
-"""For each row, the names of the parts that have it. It is empty for a study without parts."""
+"""For each row, the names of the parts that contain the row. Empty for a study without parts."""
 
 
 def set_key(values: dict[str, Any], key: str, value: Any) -> None:
-    """Set a dotted key of a configuration, with the sections that it lacks."""
+    """Set a dotted key of a configuration, creating any missing sections."""
     set_names(values, key.split("."), value)
 
 
 def set_names(values: dict[str, Any], names: Sequence[str], value: Any) -> None:
-    """Do what `set_key` does for the names of a key, which may have dots of their own."""
+    """Like `set_key`, for a key given as a sequence of names, which may contain dots."""
     *sections, name = names
     for section in sections:
         if not isinstance(values.get(section), dict):
@@ -62,19 +65,19 @@ def as_typed(rows: Rows, parts: Parts = ()) -> list[str]:
     """Return the overrides with which a command would make the same points."""
     if parts:
         grids = {
-            name: [row for row, own in zip(rows, parts, strict=True) if name in own]
+            name: [row for row, part_names in zip(rows, parts, strict=True) if name in part_names]
             for name in dict.fromkeys(itertools.chain(*parts))
         }
         swept = {
-            name: list(itertools.starmap(_typed, _columns(own).items()))
-            for name, own in grids.items()
+            name: list(itertools.starmap(_format_override, _columns(part_rows).items()))
+            for name, part_rows in grids.items()
         }
         return [f"+points.{name}={override_value(words)}" for name, words in swept.items()]
     columns = _columns(rows)
     grid = itertools.islice(itertools.product(*columns.values()), len(rows) + 1)
     if list(grid) == list(map(tuple, rows)):
-        return [_typed(key, words) for key, words in columns.items()]
-    points = ([_typed(word.key, [word]) for word in row] for row in rows)
+        return [_format_override(key, words) for key, words in columns.items()]
+    points = ([_format_override(word.key, [word]) for word in row] for row in rows)
     return [f"+points.p{n}={override_value(point)}" for n, point in enumerate(points, 1)]
 
 
@@ -86,5 +89,5 @@ def _columns(rows: Rows) -> dict[str, dict[str, None]]:
     return columns
 
 
-def _typed(key: str, words: Iterable[str]) -> str:
+def _format_override(key: str, words: Iterable[str]) -> str:
     return f"{as_typed_key(key)}={','.join(word[len(key) + 1 :] for word in words)}"

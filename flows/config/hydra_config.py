@@ -1,18 +1,19 @@
 """Compose `conf/`, plug-ins and overrides into plain values with Hydra.
 
 Hydra keeps its state in globals, so everything here happens within `initialized`, which afterwards
-gives a calling program its own Hydra back. Then there are two steps:
+restores the calling program's Hydra instance. Composition has two steps:
 
 1. `unresolved` merges the files and the overrides. Interpolations such as `${parameters.tills}` are
-   still text, so that other modules can see which values depend on which.
-2. `composed` resolves the interpolations, after checking that they read no variable of the
-   environment and do not grow too large.
+   still strings, so that other modules can see which values depend on which.
+2. `composed` resolves the interpolations, after checking that they read no environment variable and
+   do not grow too large.
 
 Hydra needs about a fifth of a second for one composition, which would be minutes for a sweep of a
 thousand points. So `unresolved` has Hydra merge only the overrides that may change the structure,
-caches that result, and sets *plain* overrides on a copy. For example, the points of
-`model=external parameters.tills=1,2,3` share the one composition of `model=external`. If the shortcut
-could give another result, as when a key is set twice, Hydra gets all overrides.
+caches that result, and applies the *plain* overrides, which set one simple value, to a copy. For
+example, the points of `model=external parameters.tills=1,2,3` share the one composition of
+`model=external`. If the shortcut could give another result, as when a key is set twice, Hydra gets
+all overrides.
 """
 
 from __future__ import annotations
@@ -59,40 +60,42 @@ PLAIN = re.compile(
     r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+|check_seed|isolation)=[\w.-]+"
     r"|(program|python)='[^'\\$]*'"
 )
-"""An override of one number or word, or of the text that `--model` or `--python` gives."""
+"""An override that sets one number or word, or the string from `--model` or `--python`."""
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
-"""A number that Hydra and Python read alike."""
+"""A number that Hydra and Python parse in the same way."""
 INTERVENTION = re.compile(r"\+*intervention(\.|=\{)")
 OPEN_SECTION = re.compile(
     r"\+*(parameters|classes|metrics|outcomes|figures|comparison\.(cost|where)|(uncertainty|calibrate)\.factors|collect\.patterns"
     r"|hydra\.job\.env_set|experiment\.until|comparison\.tradeoff)(\.|=\{)"
 )
-"""Sections whose keys Hydra cannot know: users choose them, or the section is null by default."""
-_times: dict[object, str] = {}
+"""Sections whose keys are unknown to Hydra: users choose them, or the default is null."""
+_now_values: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
-_seen: list[object] = []
-"""Names and times of the files in `conf/` that cached compositions come from."""
+_cached_files: list[object] = []
+"""Paths and modification times of the files in `conf/` behind the cached compositions."""
 
 
 @contextmanager
 def initialized(
     overrides: Sequence[str], config_name: str
 ) -> Iterator[tuple[list[str], dict[str, Path]]]:
-    """Let Hydra read `conf/` in a block. Yield the checked overrides, and the workspace among them.
+    """Initialise Hydra with `conf/` for the duration of the block.
 
-    Earlier compositions are forgotten if a file has changed, or if there are files of the user's.
+    Yield the result of `check_overrides`: the checked overrides, and the workspace that they set.
+    Cached compositions are discarded if a file has changed, or if the user has configuration
+    folders.
 
     Raises:
-        ConfigurationError: an override is refused, or the schema refuses what the block composes.
+        ConfigurationError: an override is refused, or values composed in the block fail validation.
     """
     checked = check_overrides(overrides, config_name)
     files = [(str(path), path.stat().st_mtime_ns) for path in sorted(CONF.rglob("*.yaml"))]
-    _times.clear()
-    if files != _seen or own_folders():
+    _now_values.clear()
+    if files != _cached_files or own_folders():
         owners_of.cache_clear()
         _compose.cache_clear()
-        _seen[:] = [*files, *own_folders()]
-    callers = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
+        _cached_files[:] = [*files, *own_folders()]
+    callers_hydra = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
     GlobalHydra.instance().clear()
     try:
         with (
@@ -105,18 +108,18 @@ def initialized(
             except ValidationError as error:
                 raise ConfigurationError(describe_validation(error)) from error
     finally:
-        GlobalHydra.instance().hydra = callers
+        GlobalHydra.instance().hydra = callers_hydra
 
 
 @dataclass(frozen=True)
 class Composition:
-    """What Hydra has merged, with interpolations unresolved."""
+    """The result of Hydra's merge, with interpolations unresolved."""
 
     values: Values
     hydra: Values
-    """Hydra's own settings."""
+    """The settings of Hydra itself."""
     files: tuple[ProjectFile, ...]
-    """The user's files that are part of it."""
+    """The user's files that were merged."""
 
 
 def composed(config_name: str, overrides: Sequence[str]) -> Values:
@@ -125,7 +128,8 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     Raises:
         HydraException: as `hydra.compose` does.
         OmegaConfBaseException: as `hydra.compose` does.
-        ConfigurationError: a value is missing, reads the environment, or resolves to too much.
+        ConfigurationError: a value is missing, reads the environment, or is too large when
+            resolved.
     """
     composition = unresolved(config_name, overrides)
     texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
@@ -137,25 +141,25 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     if not any("${" in text for text in texts.values()):
         return composition.values
     # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
-    values = _replaced(composition.values, "${hydra:", "${hydra.")
+    values = _replace_in_strings(composition.values, "${hydra:", "${hydra.")
     # The overrides of a study's points are resolved later, in each point.
     points = {key: values.pop(key) for key in ("points",) if key in values}
     refuse_large_interpolations(values)
-    if not OmegaConf.has_resolver("calc"):  # a program's own stays in use
+    if not OmegaConf.has_resolver("calc"):  # keep a `calc` resolver of the calling program
         values = _with_formulas(values)
-    own = values.pop("hydra", {}).get("job", {})
+    job = values.pop("hydra", {}).get("job", {})
     settings = composition.hydra if any("${hydra" in text for text in texts.values()) else {}
     config = OmegaConf.create(
-        {**values, "hydra": settings | {"job": settings.get("job", {}) | own}}
+        {**values, "hydra": settings | {"job": settings.get("job", {}) | job}}
     )
-    OmegaConf.get_cache(config)["now"] = _times
-    resolved = _resolved(config, values)
-    if own:
-        resolved["hydra"] = {"job": _resolved(config.hydra.job, own)}
+    OmegaConf.get_cache(config)["now"] = _now_values
+    resolved = _resolve_keys(config, values)
+    if job:
+        resolved["hydra"] = {"job": _resolve_keys(config.hydra.job, job)}
     return resolved | {key: composition.values[key] for key in points}
 
 
-def _resolved(config: Any, keys: Iterable[str]) -> Values:
+def _resolve_keys(config: Any, keys: Iterable[str]) -> Values:
     parts = {key: config[key] for key in keys}
     return {
         key: OmegaConf.to_container(part, resolve=True) if OmegaConf.is_config(part) else part
@@ -178,57 +182,58 @@ def _with_formulas(value: Any, key: str = "") -> Any:
     return rewritten
 
 
-def _replaced(value: Any, old: str, new: str) -> Any:
+def _replace_in_strings(value: Any, old: str, new: str) -> Any:
     if isinstance(value, dict):
-        return {key: _replaced(part, old, new) for key, part in value.items()}
+        return {key: _replace_in_strings(part, old, new) for key, part in value.items()}
     if isinstance(value, list):
-        return [_replaced(part, old, new) for part in value]
+        return [_replace_in_strings(part, old, new) for part in value]
     return value.replace(old, new) if isinstance(value, str) else value
 
 
 def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
-    """Return what Hydra merges of files and overrides.
+    """Merge files and overrides with Hydra, and leave the interpolations unresolved.
 
-    That takes a fifth of a second. The points of a sweep mostly differ in plain values, which are set on
-    a copy of the cached composition. So are keys with signs that Hydra's grammar lacks.
+    A merge takes a fifth of a second. The points of a sweep mostly differ in plain values, so these
+    values are set on a copy of the cached composition. Keys with characters that Hydra's grammar
+    does not allow are also set on that copy.
 
     Raises:
         HydraException: as `hydra.compose` does.
     """
     given = [word for word in overrides if isinstance(word, Given)]
     typed = [word for word in overrides if not isinstance(word, Given)]
-    overrides = adding_parameters(_adding_attributes(config_name, typed))
+    overrides = adding_parameters(_allow_intervention_keys(config_name, typed))
     foreign = [w for w in overrides if w.startswith("+") and is_foreign(w)]
     overrides = [word for word in overrides if word not in foreign]
-    others = tuple(word for word in overrides if not _is_plain(word))
+    structural = tuple(word for word in overrides if not _is_plain(word))
     keys = [word.partition("=")[0].lstrip("+~") for word in overrides]
-    is_set = len(set(keys)) == len(keys) and "{" not in "".join(others)
-    if is_set:
-        found = _compose(config_name, others)
-        values = copied(found.values)
-        is_set = "${hydra" not in repr(values) and all(
-            _set(values, word) for word in overrides if word not in others
+    can_use_shortcut = len(set(keys)) == len(keys) and "{" not in "".join(structural)
+    if can_use_shortcut:
+        composition = _compose(config_name, structural)
+        values = copied(composition.values)
+        can_use_shortcut = "${hydra" not in repr(values) and all(
+            _set_plain_value(values, word) for word in overrides if word not in structural
         )
-    if not is_set:
-        found = _compose(config_name, tuple(overrides))  # or Hydra says what is wrong
-        values = copied(found.values)
+    if not can_use_shortcut:
+        composition = _compose(config_name, tuple(overrides))  # Hydra reports any mistake
+        values = copied(composition.values)
     for word in foreign:
         set_names(values, names_in(word), _value_of(word))
-    for each in given:
-        set_key(values, each.key, each.value if each.is_inert else None)
-    return Composition(values, found.hydra, found.files)
+    for given_value in given:
+        set_key(values, given_value.key, given_value.value if given_value.is_inert else None)
+    return Composition(values, composition.hydra, composition.files)
 
 
 def _is_plain(override: str) -> bool:
-    """Return whether an override sets one value, and does not choose from a user's group of that name."""
+    """Return whether an override sets one value, rather than choosing from a user's group."""
     if not PLAIN.fullmatch(override):
         return False
     key = override.partition("=")[0]
     return "." in key or not current_planning_cache().once(f"choices {key}", partial(files_of, key))
 
 
-def _adding_attributes(config_name: str, overrides: Sequence[str]) -> list[str]:
-    """Let `intervention.` take any names for a user's model. Those of other models are Hydra's to check."""
+def _allow_intervention_keys(config_name: str, overrides: Sequence[str]) -> list[str]:
+    """Allow any key under `intervention.` for a user's model. Hydra checks it for other models."""
     others = [word for word in overrides if not INTERVENTION.match(word)]
     if (
         len(others) == len(overrides)
@@ -239,7 +244,7 @@ def _adding_attributes(config_name: str, overrides: Sequence[str]) -> list[str]:
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:
-    """Return overrides that may name parameters and metrics which only the user's model knows, or old keys.
+    """Add `++` to overrides of keys unknown to Hydra: parameters, metrics, old keys and so on.
 
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
@@ -247,20 +252,20 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
     return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else allow_old_key(w) for w in overrides]
 
 
-def _set(values: Values, override: str) -> bool:
+def _set_plain_value(values: Values, override: str) -> bool:
     """Set a plain value; return whether that was possible."""
     section, _, name = override.lstrip("+").partition("=")[0].rpartition(".")
-    place = value_at(values, section) if section else values
+    parent = value_at(values, section) if section else values
     is_new = override.startswith("++")
-    if not isinstance(place, dict) or isinstance(place.get(name, None if is_new else {}), dict):
+    if not isinstance(parent, dict) or isinstance(parent.get(name, None if is_new else {}), dict):
         return False
-    place[name] = _plain_value_of(override)
+    parent[name] = _plain_value_of(override)
     return True
 
 
 @lru_cache(maxsize=256)
 def _plain_value_of(override: str) -> Any:
-    """Return a number or word. Hydra's parser is slow, and most overrides are those of every point."""
+    """Parse a plain value. Cached, since Hydra's parser is slow and points share most overrides."""
     if number := DECIMAL.fullmatch(override.partition("=")[2]):
         return float(number[0]) if number[2] else int(number[0])
     return _value_of(override)
@@ -287,7 +292,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
             model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
         ):
             raise
-        provide_plugins([f"{group}={name}"])  # a file has chosen it
+        provide_plugins([f"{group}={name}"])  # a file has chosen this plug-in
         return _compose(config_name, overrides)
     values: Any = OmegaConf.to_container(config)
     settings = values.pop("hydra")
@@ -296,15 +301,15 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
             raise ConfigurationError(f"{hydra_advice(group)}", key=group)
     values |= take_variables(settings["job"])
     # A file that is read again gets a new record.
-    files = tuple(file for file in files_read() if not any(file is each for each in earlier))
+    files = tuple(file for file in files_read() if not any(file is record for record in earlier))
     return Composition({str(key): value for key, value in values.items()}, settings, files)
 
 
 def provide_plugins(overrides: Iterable[str]) -> None:
-    """Let Hydra find the choices of plug-ins that overrides name, with the defaults of their schema.
+    """Register the plug-ins that the overrides choose with Hydra, with their schemas' defaults.
 
     Raises:
-        ConfigurationError: a plug-in that is named cannot be used.
+        ConfigurationError: a chosen plug-in cannot be used.
     """
     for override in overrides:
         key, _, value = override.lstrip("+~").partition("=")
@@ -323,10 +328,10 @@ def provide_plugins(overrides: Iterable[str]) -> None:
 
 
 def defaults_of(schema: type[BaseModel]) -> Values:
-    """Return the defaults of a schema as plain values; null where there are none."""
-    needed = {name: None for name, field in schema.model_fields.items() if field.is_required()}
-    found: Values = schema.model_construct(**needed).model_dump(mode="json", warnings=False)
-    return found
+    """Return the defaults of a schema as plain values, with None for required fields."""
+    required = {name: None for name, field in schema.model_fields.items() if field.is_required()}
+    defaults: Values = schema.model_construct(**required).model_dump(mode="json", warnings=False)
+    return defaults
 
 
 def _store(group: str, name: str, node: Values, package: str | None = None) -> None:
@@ -335,7 +340,7 @@ def _store(group: str, name: str, node: Values, package: str | None = None) -> N
 
 
 def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
-    """Let Hydra's own command line answer --cfg, --info and completion."""
+    """Let Hydra's command line handle --cfg, --info and shell completion."""
     others, workspace = check_overrides(overrides, config_name)
     others += [f"++{key}={quoted(str(path))}" for key, path in workspace.items()]
     # Hydra's parser needs all KEY=VALUE words together, and not right after --info.
@@ -347,7 +352,7 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
     provide_plugins(overrides)
-    sys.argv = ["quorumlab", *adding_parameters(_adding_attributes(config_name, overrides))]
+    sys.argv = ["quorumlab", *adding_parameters(_allow_intervention_keys(config_name, overrides))]
 
     @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
     def show(config: object) -> None:

@@ -1,4 +1,4 @@
-"""Errors of Hydra and OmegaConf, in the words of the user."""
+"""Translate errors of Hydra and OmegaConf into messages for the user."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from quorumlab.sim_core.text.messages import did_you_mean, shortened, shown, sim
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 MAX_MESSAGE = 400
-"""Characters of Hydra's own message that are shown."""
+"""Maximum number of characters that are shown of Hydra's message."""
 UNKNOWN_KEY = re.compile(r"Could not override '([^']+)'")
 NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException|no viable alternative at input|(mismatched|extraneous) input|missing EQUAL"
@@ -36,10 +36,10 @@ NOT_UNDERSTOOD = re.compile(
 
 @contextmanager
 def explained(overrides: Sequence[str]) -> Iterator[None]:
-    """Turn errors of Hydra and OmegaConf in a block into one that names the override.
+    """Turn errors of Hydra and OmegaConf in the block into an error that names the override.
 
     Raises:
-        ConfigurationError: Hydra cannot make a configuration of it.
+        ConfigurationError: Hydra cannot compose a configuration from the overrides.
     """
     try:
         yield
@@ -47,7 +47,7 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
         if isinstance(error, HydraException):
             _refuse_unreadable(overrides, error)
         keys = tuple(UNKNOWN_KEY.findall(_text_of(error))[:1])
-        advice = _for_own_model(overrides, *keys)
+        advice = _hint_for_user_model(overrides, *keys)
         raise ConfigurationError(
             f"{_describe_hydra(error)}{advice}", code="unknown-key" if keys else "", subjects=keys
         ) from error
@@ -60,21 +60,21 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
 
 
 def _refuse_unreadable(overrides: Sequence[str], error: Exception) -> None:
-    """Raise the error for the overrides that Hydra's grammar does not take, if there are any."""
+    """Raise an error if Hydra's grammar rejects any of the overrides."""
     typed = [word.lstrip("+") for word in overrides if not isinstance(word, Given)]
-    wrong = [word for word in typed if not is_readable(word.partition("=")[2])]
-    for word in wrong:
+    unreadable = [word for word in typed if not is_readable(word.partition("=")[2])]
+    for word in unreadable:
         if has_open_bracket(word.partition("=")[2]):
             raise ConfigurationError(
                 f"cannot be understood: {shown(word)}: a bracket is not closed. Close it. If the "
                 "shell has split the value at a space, put all of KEY=VALUE in single quotes"
             ) from error
-    if wrong:
-        raise UnreadableValue(wrong) from error
+    if unreadable:
+        raise UnreadableValue(unreadable) from error
 
 
-def _for_own_model(overrides: Sequence[str], key: str = "") -> str:
-    """Return a hint for a command that runs a user's model, or that may have been meant to."""
+def _hint_for_user_model(overrides: Sequence[str], key: str = "") -> str:
+    """Return a hint for a command that runs a user's model, or was probably meant to run one."""
     is_typed = any(word.startswith("program=") for word in overrides)
     if not key or not (is_typed or registered_models()):
         return ""
@@ -96,15 +96,15 @@ def _text_of(error: Exception) -> str:
 
 
 def _describe_hydra(error: Exception) -> str:
-    """Return Hydra's message without its advice to developers, and with the key that was probably meant."""
+    """Return Hydra's message without its advice for developers, and suggest the intended key."""
     text = _text_of(error)
     if isinstance(error, OmegaConfBaseException) and error.full_key:
         text = text.rpartition("FormulaError raised while resolving interpolation: ")[2]
         reason = shortened(text.partition(" full_key:")[0], MAX_MESSAGE)
-        lacking = re.match(r"Interpolation key '(parameters\..*)' not found", reason)
+        missing = re.match(r"Interpolation key '(parameters\..*)' not found", reason)
         advice = (
-            f". A model's defaults cannot be referred to, so also set {lacking[1]}"
-            if lacking
+            f". A model's defaults cannot be referred to, so also set {missing[1]}"
+            if missing
             else ""
         )
         return f"{error.full_key}: {reason}{advice}"
@@ -117,8 +117,8 @@ def _describe_hydra(error: Exception) -> str:
             hint = did_you_mean([f"+{key}=NAME"])
         elif owners := owners_of(key):
             hint = f"only {', '.join(owners)} has it"
-        elif near := _nearest(key):
-            hint = did_you_mean([repr(near)])
+        elif suggestion := _nearest_key(key):
+            hint = did_you_mean([repr(suggestion)])
         return f"unknown key {shown(key)}; {hint}"
     if NOT_UNDERSTOOD.search(text) and isinstance(error, OverrideParseException):
         return _describe_key(error.override.lstrip("+"))
@@ -127,15 +127,17 @@ def _describe_hydra(error: Exception) -> str:
 
 
 def _describe_key(override: str) -> str:
-    """Say what is wrong with an override whose value Hydra could read."""
+    """Describe what is wrong with an override whose value Hydra could parse."""
     key, equals, _ = override.partition("=")
     if not equals:
         return (
             f"cannot be understood: {shown(override)}: expected KEY=VALUE. If the shell has split "
             "an override at a space, put all of it in single quotes"
         )
-    near = _nearest(key)
-    hint = did_you_mean([repr(near)]) if near else "quorumlab run --cfg job shows all keys"
+    suggestion = _nearest_key(key)
+    hint = (
+        did_you_mean([repr(suggestion)]) if suggestion else "quorumlab run --cfg job shows all keys"
+    )
     return f"unknown key {shown(key)}; {hint}"
 
 
@@ -154,24 +156,31 @@ def owners_of(key: str) -> list[str]:
 def _has_key(file: Path, key: str) -> bool:
     try:
         content = OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
-    except (OSError, ValueError, YAMLError, OmegaConfBaseException):  # reported if it is chosen
+    except (
+        OSError,
+        ValueError,
+        YAMLError,
+        OmegaConfBaseException,
+    ):  # reported if the file is chosen
         return False
     return any(f"{known}.".startswith(f"{key}.") for known, _ in leaves(content))
 
 
-def _nearest(key: str) -> str | None:
-    """Return the key that was probably meant: the same one in another section, or a similar one.
+def _nearest_key(key: str) -> str | None:
+    """Return the likely intended key: the same name in another section, or a similar key.
 
-    >>> _nearest("simulation.node"), _nearest("experiment.nodes"), _nearest("x")
+    >>> _nearest_key("simulation.node"), _nearest_key("experiment.nodes"), _nearest_key("x")
     ('simulation.nodes', 'simulation.nodes', None)
     """
-    known = [known for known in known_keys() if known != key]  # it may be one of another model
+    known = [
+        known for known in known_keys() if known != key
+    ]  # `key` may be valid for another model
     same = [k for k in known if k.rpartition(".")[2] == key.rpartition(".")[2]]
     return next(iter(same or similar_names(key, known, likeness=0.8)), None)
 
 
 def known_keys() -> list[str]:
-    """Return every key of the default model that users can set, with dots."""
+    """Return every key of the default model that users can set, as dotted keys."""
 
     def walk(value: Any, prefix: str) -> list[str]:
         keys = []

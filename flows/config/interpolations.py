@@ -1,7 +1,7 @@
-"""Measure what interpolations stand for, before OmegaConf resolves them.
+"""Measure the resolved size of interpolations before OmegaConf resolves them.
 
-A few lines that each refer several times to the line before resolve to gigabytes. OmegaConf has no
-limit for that, so the size is added up from the references alone, without building any value.
+A few lines that each refer several times to the previous line can resolve to gigabytes. OmegaConf
+has no size limit, so the size is computed from the references alone, without building any value.
 """
 
 from __future__ import annotations
@@ -20,39 +20,39 @@ Key = tuple[str, ...]
 
 
 def refuse_large_interpolations(values: Mapping[str, Any]) -> None:
-    """Check that a configuration stays within the limits of YAML when its interpolations are resolved.
+    """Check that a configuration stays within the YAML limits once interpolations are resolved.
 
     Raises:
-        ConfigurationError: it does not.
+        ConfigurationError: the configuration would exceed a limit.
     """
     measure = _Measure(values)
-    whole = Extent()
+    total = Extent()
     for key in values:
         try:
-            whole.add(measure.extent((str(key),)))
+            total.add(measure.extent((str(key),)))
         except ValueError as error:
             place = ".".join(measure.pending[-1]) if measure.pending else str(key)
             raise ConfigurationError(f"{error}", key=shortened(place)) from None
 
 
 class _Measure:
-    """Visits each key once, however often others refer to it."""
+    """Computes resolved sizes. Each key is visited once, however many references it has."""
 
     def __init__(self, values: Mapping[str, Any]) -> None:
         self.pending: list[Key] = []
         self._parts: dict[Key, list[Key]] = {}
         self._extents: dict[Key, Extent] = {}
-        self._note((), values)
+        self._record((), values)
 
-    def _note(self, key: Key, value: Any) -> None:
+    def _record(self, key: Key, value: Any) -> None:
         self._extents[key] = Extent(characters=len(value) if isinstance(value, str) else 0)
         if isinstance(value, str):
-            self._parts[key] = [_target(key, *found) for found in REFERENCE.findall(value)]
+            self._parts[key] = [_target(key, *reference) for reference in REFERENCE.findall(value)]
         elif isinstance(value, Mapping | list):
-            named = list(value.items() if isinstance(value, Mapping) else enumerate(value))
-            self._parts[key] = [(*key, str(name)) for name, _ in named]
-            for name, part in named:
-                self._note((*key, str(name)), part)
+            children = list(value.items() if isinstance(value, Mapping) else enumerate(value))
+            self._parts[key] = [(*key, str(name)) for name, _ in children]
+            for name, part in children:
+                self._record((*key, str(name)), part)
 
     def extent(self, key: Key) -> Extent:
         if key not in self._extents or key in self.pending:  # OmegaConf reports both mistakes

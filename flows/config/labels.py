@@ -1,4 +1,4 @@
-"""The labels of swept points, such as `strict_limit-0.2`. Users' scripts select points by them."""
+"""The labels of swept points, such as `strict_limit-0.2`. Users' scripts select points by label."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from quorumlab.sim_core.user_models.intervention import APPLY_KEY
 
 
 def shortened_paths(overrides: set[str]) -> dict[str, str]:
-    """Return each override of a path without the folders and extensions that all of its key share."""
+    """Return a shorter form of each override whose value is a path, for use in labels.
+
+    The folders and extensions that all paths of the same key share are removed.
+    """
     parts: dict[str, dict[str, list[str]]] = {}
     for word in overrides:
         key, _, value = word.partition("=")
@@ -26,7 +29,7 @@ def shortened_paths(overrides: set[str]) -> dict[str, str]:
 
 
 def label_of(override: str, change_section: str | None = None) -> str:
-    """Return a label for an override: a choice by its name, a number with its key.
+    """Return a label for an override: the name of a group choice, or a key with its value.
 
     >>> label_of("policy=strict"), label_of("policy.limit=0.2"), label_of("walk.drift=-1")
     ('strict', 'limit-0.2', 'drift--1')

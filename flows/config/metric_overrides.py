@@ -1,4 +1,4 @@
-"""Let users write `max(ill)` in an override, which Hydra would take for one of its functions."""
+"""Let users write `max(ill)` in an override, which Hydra would parse as a function call."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def quote_expressions(override: str) -> str:
     return key + equals + EXPRESSION.sub(_quoted, value) if KEYS.fullmatch(key) else override
 
 
-def _quoted(found: re.Match[str]) -> str:
-    if found["key"]:  # Hydra has no quotes for keys
-        return re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", found["key"])
-    return f"'{found[0]}'" if found["value"] else found[0]
+def _quoted(match: re.Match[str]) -> str:
+    if match["key"]:  # Hydra does not support quoted keys
+        return re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", match["key"])
+    return f"'{match[0]}'" if match["value"] else match[0]

@@ -1,11 +1,12 @@
-"""Keys of overrides with signs that Hydra's grammar lacks, such as `parameters.p.Birth rate`.
+"""Support keys with characters that Hydra's grammar lacks, such as `parameters.p.Birth rate`.
 
-A model names its parameters as it likes, but Hydra reads only keys of ASCII letters, digits, `_` and `-`.
-So Hydra gets only the value of such a *foreign* override, and we set the key afterwards.
+A model's parameters can have any name, but Hydra accepts only keys of ASCII letters, digits, `_`
+and `-`. For such a *foreign* override, Hydra parses only the value, and quorumlab sets the key
+afterwards.
 
-A name may be written as it is, or in quotes: `parameters.p."Birth rate"`. It needs the quotes only if it
-has `=` or `.`, or ends with a space. All code splits overrides at these signs, so until the key is set they
-are replaced by signs that look alike.
+A name may be written with or without quotes: `parameters.p."Birth rate"`. Quotes are required only
+if the name contains `=` or `.`, or ends with a space. The rest of the code splits overrides at
+these characters, so they are replaced by look-alike characters until the key is set.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import re
 _WORD = r"(?:[A-Za-z_$][\w$-]*|0|[1-9]\d*)"
 OF_HYDRA = re.compile(rf"\+*{_WORD}(\.{_WORD})*\s*", re.ASCII)
 IN_A_SECTION = re.compile(r"\+*\w+\.")
-"""Without it, `/` and `@` in a key choose a group and its place."""
+"""The start of a key in a section. In other keys, `/` and `@` choose a group and its package."""
 QUOTED_NAME = r""""(?:[^"\\]|\\.)+"|'(?:[^'\\]|\\.)+'"""
 NAME = re.compile(rf"\.(?:(?P<quoted>{QUOTED_NAME})(?=[.=])|[^.=]*)")
 SIGNS = "=."
@@ -34,7 +35,7 @@ def is_foreign(override: str) -> bool:
 
 
 def with_readable_key(override: str) -> str:
-    """Return an override from which Hydra's parser can read the value."""
+    """Replace a foreign key by a placeholder, so that Hydra can parse the override's value."""
     _, equals, value = override.partition("=")
     return f"key={value}" if equals and is_foreign(override) else override
 
@@ -66,9 +67,9 @@ def names_in(override: str) -> list[str]:
     >>> names_in(without_quoted_names('++parameters."a=b.c "=1'))
     ['parameters', 'a=b.c ']
     """
-    signs = str.maketrans(STAND_INS + LAST_SPACE, SIGNS + " ")
+    translation = str.maketrans(STAND_INS + LAST_SPACE, SIGNS + " ")
     key = override.partition("=")[0].lstrip("+").rstrip(" ")
-    return [name.translate(signs) for name in key.split(".")]
+    return [name.translate(translation) for name in key.split(".")]
 
 
 def as_typed_key(key: str) -> str:

@@ -1,22 +1,24 @@
-"""Leave out an intervention that a model's file only offers.
+"""Remove an intervention that is declared in a model's file but not requested by the user.
 
 A form can set only the names that the model's file in `conf/model` declares, so that file has lines
 such as
 
     intervention: {step: 5, tax: 0}
 
-If they acted by themselves, every run would lose its tax at step 5, also in a sweep of
-`parameters.tax`. So they are only defaults, which take effect when something else sets a key of the
-section: an override (from the command, a study's point, a form or Python), another file, a factor, or a
-column of a table. A key counts as set, too, if its interpolation follows a key that is set.
+If these lines applied automatically, every run would set the tax to 0 at step 5, even in a sweep of
+`parameters.tax`. They are therefore only defaults: the file *offers* the intervention. The defaults
+take effect when something else sets a key of the section: an override (from the command, a study's
+point, a form or Python), another file, a factor, or a column of a table. A key also counts as set
+if its interpolation depends on a key that is set.
 
     model=market parameters.tax=0.1,0.2     no intervention, and the run keys of the plain model
     model=market intervention.tax=0,0.1     tax is set at step 5
     model=market intervention.step=10       tax is set to 0 at step 10
 
-The section acts as a whole, because its values may describe one policy together, and because a form
-shows them all. `load_values` (`values.py`) decides for each point, so a study's baseline stays without an
-intervention. Stored settings have only the sections that act, and are never judged again.
+The section applies as a whole, because its values may describe one policy together, and because a
+form shows them all. `load_values` (`values.py`) decides for each point, so a study's baseline stays
+without an intervention. Stored settings contain only interventions that apply, so the decision is
+never repeated for them.
 """
 
 from __future__ import annotations
@@ -44,14 +46,19 @@ Values = dict[str, Any]
 def without_offer(
     values: Values, config_name: str, overrides: Sequence[str], complete: Callable[[Values], Values]
 ) -> Values:
-    """Return composed values without their intervention, if only the model's file has it.
+    """Return the composed values without their intervention, if only the model's file sets it.
 
-    `complete` adds the model's parameters, which are needed to tell what the columns of a table set.
+    Args:
+        values: The composed values.
+        config_name: The name of the primary file in `conf/`.
+        overrides: The overrides from which the values were composed.
+        complete: Adds the model's parameters to the values. They are needed to find the keys that
+            the columns of a table set.
     """
     section = values.get(SECTION)
     if values["model"] != "external" or not isinstance(section, dict):
         return values
-    if section.get(STEP) is None:  # it cannot act, or has a mistake that the schema reports
+    if section.get(STEP) is None:  # no intervention, or a mistake that the schema reports
         return values
     composition = unresolved(config_name, overrides)
     keys = {key_of(word).lstrip("~") for word in overrides}
@@ -63,7 +70,7 @@ def without_offer(
         tables = repr([values["program"], values["design"], values["uncertainty"]])
         find = partial(_keys_of_tables, values, complete)
         keys.update(current_planning_cache().once(f"keys of {tables}", find))
-    keys.discard("")  # that of an empty file
+    keys.discard("")  # the key of an empty file
     if overlap([*keys, *following(texts_in(composition.values), keys)], [SECTION]):
         return values
     note_functions([section.get(APPLY)])  # points with and without the function share one version
@@ -72,7 +79,10 @@ def without_offer(
 
 
 def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) -> None:
-    """Tell the user if no point uses the offered intervention, since its file may be meant to act."""
+    """Print a note if no point uses the offered intervention.
+
+    The user may have expected the intervention in the model's file to apply automatically.
+    """
     steps = _offered_steps()
     is_used = getattr(config, SECTION, None) or any(point.settings.get(SECTION) for point in points)
     if steps and not is_used:
@@ -81,7 +91,7 @@ def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) 
 
 
 def _offered_steps() -> list[object]:
-    """Return the steps of the interventions that were left out of the experiment being composed."""
+    """Return the steps of the interventions removed from the experiment being composed."""
     return current_planning_cache().once("steps of offered interventions", list)
 
 

@@ -1,6 +1,6 @@
-"""Overrides that users type, checked before Hydra reads them.
+"""Check the overrides that users type, before Hydra parses them.
 
-Configuration is data: it cannot run code or read variables, and its size is limited.
+Configuration is data: it cannot run code or read environment variables, and its size is limited.
 """
 
 from __future__ import annotations
@@ -45,9 +45,9 @@ INTERPOLATION = re.compile(r"\$\\*\{")
 ENVIRONMENT = re.compile(r"\$\\*\{\s*(oc\.)?env\s*\\*:")
 NUMERIC_NAME = re.compile(r"(\+*(?:experiment\.name|comparison\.baseline)=)(\d[\w.-]*)")
 IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
-"""Tells our files in `conf/model` from those of another Hydra application."""
+"""Distinguishes quorumlab's files in `conf/model` from those of another Hydra application."""
 HAS_EFFECT = re.compile(r"hydra\.(mode|sweeper\.params|job\.env_set|job\.env_copy)\b")
-"""The settings of Hydra's own that quorumlab follows."""
+"""The `hydra.*` settings that quorumlab supports."""
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 BARE_PATHS = re.compile(
@@ -59,14 +59,18 @@ BARE_PATHS = re.compile(
 def check_overrides(
     overrides: Iterable[Any], config_name: str = "config"
 ) -> tuple[list[str], dict[str, Path]]:
-    """Return checked overrides without the workspace, and the field of the configuration that it sets.
+    """Check overrides, and separate the workspace from the other overrides.
 
-    Paths contain characters that have a meaning in Hydra's grammar. QUORUMLAB_WORKSPACE names the
-    workspace unless an override does.
+    The workspace bypasses Hydra, because paths may contain characters that have a meaning in
+    Hydra's grammar. QUORUMLAB_WORKSPACE sets the workspace unless an override does.
+
+    Returns:
+        The checked overrides without the workspace, and a dictionary that has the key `workspace`
+            if a workspace was set.
 
     Raises:
-        ConfigurationError: no folder can have this name, `refuse_hostile` refuses an override, or
-            `config_name` is not a file in `conf/`.
+        ConfigurationError: the workspace is not a valid path, `refuse_hostile` refuses an override,
+            or `config_name` is not a file in `conf/`.
 
     >>> check_overrides(["workspace=R&D (new), it's", "simulation.nodes=5"])
     (['simulation.nodes=5'], {'workspace': PosixPath("R&D (new), it's")})
@@ -80,8 +84,11 @@ def check_overrides(
         raise ConfigurationError(instead_of_submitit(overrides), key=LAUNCHER)
     others: list[str] = []
     field: dict[str, Path] = {}
-    named = os.environ.get("QUORUMLAB_WORKSPACE")
-    for override in [*([f"workspace={named}"] if named else []), *overrides]:  # the last one counts
+    from_environment = os.environ.get("QUORUMLAB_WORKSPACE")
+    for override in [
+        *([f"workspace={from_environment}"] if from_environment else []),
+        *overrides,
+    ]:  # last wins
         match = WORKSPACE.fullmatch(str(override))
         if match is None:
             others.append(override)
@@ -104,14 +111,15 @@ def check_overrides(
 
 
 def for_hydra(override: str) -> str:
-    """Return an override of a command, a point or a sweep, with the quotes that Hydra needs and knows."""
+    """Rewrite the quotes in an override of a command, point or sweep so Hydra can parse it."""
     return quote_paths(quote_formulas(without_quoted_names(override)))
 
 
 def quote_formulas(override: str) -> str:
     """Let users type a formula without the quotes that Hydra and OmegaConf each need.
 
-    The outer quotes are double ones, since OmegaConf reads the override too, and knows no escaped quote.
+    The outer quotes are double quotes, because OmegaConf also parses the override and does not
+    support escaped quotes.
 
     >>> print(quote_formulas("parameters.b=${calc:sqrt(${parameters.a})},1"))
     parameters.b="${calc:'sqrt(${parameters.a})'}",1
@@ -132,7 +140,7 @@ def quote_formulas(override: str) -> str:
 
 
 def quote_options(override: str) -> str:
-    """Let the options of `sbatch` be written as for that command.
+    """Quote `sbatch` options, so that users can write them as they would for `sbatch` itself.
 
     >>> print(quote_options("executor.sbatch=--nodelist=a,b -c 4"))
     executor.sbatch='--nodelist=a,b -c 4'
@@ -155,13 +163,13 @@ def quote_paths(override: str) -> str:
 
 
 def quoted(text: str) -> str:
-    r"""Return a text in quotes, as Hydra's grammar reads it back.
+    r"""Return a string in quotes, escaped so that Hydra parses it back to the same string.
 
     >>> print(quoted("it's"))
     'it\'s'
     """
-    whole = re.sub(r"\\+(?='|\Z)", lambda found: found[0] * 2, text)
-    return "'" + whole.replace("'", "\\'") + "'"
+    escaped = re.sub(r"\\+(?='|\Z)", lambda match: match[0] * 2, text)
+    return "'" + escaped.replace("'", "\\'") + "'"
 
 
 def override_value(value: object) -> str:
@@ -171,8 +179,10 @@ def override_value(value: object) -> str:
     {a:[1.5,'x,y',null]}
     """
     if isinstance(value, dict):
-        if odd := [key for key in value if not re.fullmatch(r"[\w-]+", str(key))]:
-            raise ConfigurationError(f"{shown(odd[0])}: expected a key of letters and digits")
+        if invalid_keys := [key for key in value if not re.fullmatch(r"[\w-]+", str(key))]:
+            raise ConfigurationError(
+                f"{shown(invalid_keys[0])}: expected a key of letters and digits"
+            )
         return "{" + ",".join(f"{key}:{override_value(part)}" for key, part in value.items()) + "}"
     if isinstance(value, list):
         return "[" + ",".join(map(override_value, value)) + "]"
@@ -185,7 +195,7 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     """Return the overrides for a model: a choice of `conf/model`, or a program of the user's.
 
     Raises:
-        ConfigurationError: its file does not exist.
+        ConfigurationError: the model's file does not exist.
     """
     if model is None or model in choices_of("model"):
         chosen = [] if model is None else [f"model={model}"]
@@ -199,7 +209,9 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     is_file = os.path.isfile(model)  # noqa: PTH113 - a command may be too long for a path
     is_command = parts is None and "{" not in model and not (is_file and is_script(model))
     if is_command and shutil.which(shlex.split(model)[0]) is None and not _needs_a_shell(model):
-        raise ConfigurationError(f"--model {model}: {_no_program(model, is_file=is_file)}")
+        raise ConfigurationError(
+            f"--model {model}: {_describe_missing_program(model, is_file=is_file)}"
+        )
     if parts is not None and parts[0].endswith(".py"):
         path = Path(parts[0]).absolute()
         if not path.is_file():
@@ -215,28 +227,34 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
 
 
 def _needs_a_shell(command: str) -> bool:
-    """Return whether a command may begin with something else than a program, as `cd src && make` does."""
-    return any(sign in command for sign in ("&&", ";", "|")) or "=" in shlex.split(command)[0]
+    """Return whether a command may start with shell syntax, as in `cd src && make`."""
+    return (
+        any(operator in command for operator in ("&&", ";", "|")) or "=" in shlex.split(command)[0]
+    )
 
 
-def _no_program(model: str, *, is_file: bool) -> str:
+def _describe_missing_program(model: str, *, is_file: bool) -> str:
     if is_script(model) and " " not in model:
         return f"there is no file {Path(model).absolute()}"
     if is_file:
         starter = STARTERS.get(Path(model).suffix.lower(), "PROGRAM")
         return (
-            f"this file is no program. Give the command that runs it: --model '{starter} {model}'"
+            "this file cannot be started directly. "
+            f"Give the command that runs it: --model '{starter} {model}'"
         )
     return "there is no such program. Name a function or class of a Python file as FILE.py:NAME"
 
 
 def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:
-    """Check overrides of a user, or of the points of a study.
+    """Check overrides from the user, or from the points of a study.
 
-    `source` says in the message where they come from.
+    Args:
+        overrides: The overrides to check.
+        source: A prefix for the error message that tells where the overrides come from.
 
     Raises:
-        ConfigurationError: one is not a plain string, is too long, or leads out of `conf/`.
+        ConfigurationError: an override is not a plain string, is too long, or refers to a file
+            outside `conf/`.
     """
     for override in overrides:
         if (reason := _objection(override)) is not None:
@@ -272,7 +290,7 @@ def _objection(override: Any) -> str | None:
 
 
 def not_data(text: str) -> str | None:
-    """Return why a key or value is refused even from the operator; None if it is accepted."""
+    """Return why a key or value is refused even from a trusted user, or None if it is accepted."""
     if ENVIRONMENT.search(text):
         is_variable = text.lstrip("+").startswith("hydra.job.")
         advice = "List the variable in hydra.job.env_copy" if is_variable else "Pass KEY=$VARIABLE"
@@ -283,7 +301,7 @@ def not_data(text: str) -> str | None:
 
 
 def hydra_advice(key: str) -> str:
-    """Return what takes the place of one of Hydra's own settings."""
+    """Return advice on what to use instead of an unsupported `hydra.*` setting."""
     advice = {
         "launcher": "runs are parallel without a launcher: use executor.num_cpus=N on this machine, "
         "executor=ray_cluster on several, and executor=slurm executor.sbatch='OPTIONS' under SLURM",
@@ -297,7 +315,7 @@ def hydra_advice(key: str) -> str:
 
 
 def as_name(text: str) -> str:
-    """Return a text in the letters that names and labels allow.
+    """Convert a string to the characters that are allowed in names and labels.
 
     >>> as_name("β_0"), as_name("año 2.0")
     ('beta_0', 'ano-2-0')

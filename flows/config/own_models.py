@@ -1,4 +1,4 @@
-"""The models that a project has registered, and advice for a command that has not chosen one."""
+"""List a project's registered models, and advise on a command that has not chosen a model."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ def registered_models() -> list[str]:
 
 
 def how_to_choose() -> str:
-    """Say how a command runs the user's model."""
+    """Return advice on how to choose the user's model in a command."""
     choices = " or ".join(f"model={name}" for name in registered_models()[:3])
     return f"For your own model, add {choices or '--model FILE.py:NAME'}"
 
 
 def warn_of_other_model(config: ExperimentConfig, overrides: Sequence[str]) -> None:
-    """Say so if a project runs the built-in model, and nothing in the command asks for that."""
+    """Warn if a project with registered models runs the built-in model only by default."""
     keys = {word.lstrip("+").partition("=")[0].partition(".")[0] for word in overrides}
-    of_network = {"model", "study", *config.settings.model_fields} - {"simulation"}
-    if config.model == FIRST_MODEL and keys.isdisjoint(of_network) and registered_models():
+    network_keys = {"model", "study", *config.settings.model_fields} - {"simulation"}
+    if config.model == FIRST_MODEL and keys.isdisjoint(network_keys) and registered_models():
         print(f"quorumlab: this runs the built-in model. {how_to_choose()}", file=sys.stderr)

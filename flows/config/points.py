@@ -1,18 +1,19 @@
-"""Make the points of an experiment from its sweep, the named points of its study, and its designs.
+"""Create an experiment's points from its sweep, its study's named points, and its designs.
 
-Points multiply. For example, `-m parameters.tills=1,2` and a study with the points `calm` and `busy`
-give `calm_tills-1`, `busy_tills-1`, `calm_tills-2` and `busy_tills-2`. These are called *scenarios*
-here. A design then puts its rows in the place of each.
+A sweep is combined with every named point. For example, `-m parameters.tills=1,2` and a study with
+the points `calm` and `busy` give `calm_tills-1`, `busy_tills-1`, `calm_tills-2` and `busy_tills-2`.
+These are called *scenarios* here. A design then replaces each scenario with the design's rows.
 
-A named point may have a sweep or a design of its own. The study then has *parts*, which add up:
+A named point may have a sweep or a design of its own. The study then has *parts*, whose points are
+concatenated:
 
     points:
       grid: ["parameters.buffer=1,2", "parameters.retries=1,2"]
       control: [parameters.buffer=60]
 
 This study has the four points `grid_buffer-1_retries-1` and so on, and the point `control`. A
-configuration that two parts have is one point. It keeps its first label, so that adding a part at the
-end renames nothing.
+configuration that occurs in two parts becomes a single point. That point keeps its first label, so
+that adding a part at the end renames nothing.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ from quorumlab.sim_core.runs.point_maker import changed_settings
 
 
 class Scenario(NamedTuple):
-    """A combination of the command's sweep with one of a named point."""
+    """One combination of the command's sweep, joined with one combination of a named point."""
 
     point: Point
     name: str
@@ -58,7 +59,7 @@ class StudyPoints(NamedTuple):
 
     points: list[Point]
     aliases: Mapping[str, str]
-    """The label that each further name stands for, such as the first point of a part."""
+    """Maps other names to labels, such as the name of a part to the part's first point."""
 
 
 def scenarios_of(
@@ -69,27 +70,40 @@ def scenarios_of(
     study: Mapping[str, list[str]],
     parts_of_sweeps: Parts = (),
 ) -> list[Scenario]:
-    """Return each combination of a sweep with each combination of each named point.
+    """Combine each combination of the sweep with each combination of each named point.
+
+    Args:
+        config: The base configuration.
+        config_name: The name of the primary file in `conf/`.
+        common: The overrides that all combinations of the sweep share.
+        sweeps: The complete overrides of each combination of the sweep.
+        study: The overrides of each named point, by label.
+        parts_of_sweeps: For each combination of the sweep, the names of the parts that contain it.
 
     Raises:
         ConfigurationError: A point is invalid, or there are too many.
     """
-    variants = [each for name, words in study.items() for each in _variants(name, words)]
+    variants = [variant for name, words in study.items() for variant in _variants(name, words)]
     # Composing each point takes time, so a sweep that is too large is refused first.
     planner_of(config).check_run_limit(len(sweeps) * max(1, len(variants)))
-    has_parts = len(variants) > len(study) or any(each.has_design for each in variants)
+    has_parts = len(variants) > len(study) or any(variant.has_design for variant in variants)
     swept = {word for sweep in sweeps for word in sweep if word not in common}
-    short = shortened_paths(swept.union(*(each.swept for each in variants)))
+    short = shortened_paths(swept.union(*(variant.swept for variant in variants)))
     base = config.model_dump(mode="json")
-    later = PointNames.of(load_model(config.model)).change_section
+    change_section = PointNames.of(load_model(config.model)).change_section
     similar = SimilarPoints(config_name, common)
-    found: list[tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]] = []
-    for sweep, of_sweep in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
-        own = [word for word in sweep if word not in common]
+    candidates: list[
+        tuple[str, dict[str, Any], tuple[str, ...], _Variant, list[str], DesignConfig]
+    ] = []
+    for sweep, sweep_parts in zip(sweeps, parts_of_sweeps or [()] * len(sweeps), strict=True):
+        varying = [word for word in sweep if word not in common]
         for variant in variants or [_Variant("", [], [])]:
-            words = (label_of(short.get(word, word), later) for word in (*variant.swept, *own))
-            label = "_".join(filter(None, [variant.name, *words])) or "+".join(of_sweep)
-            if not label and not own:
+            words = (
+                label_of(short.get(word, word), change_section)
+                for word in (*variant.swept, *varying)
+            )
+            label = "_".join(filter(None, [variant.name, *words])) or "+".join(sweep_parts)
+            if not label and not varying:
                 if len(sweeps) == 1:  # the configuration is the only point
                     continue
                 label = "base"
@@ -100,14 +114,16 @@ def scenarios_of(
                 if variant.has_design:
                     composed = composed.model_copy(update={"design": config.design})
                 settings = changed_settings(base, composed)
-            parts = (variant.name, *of_sweep) if has_parts else of_sweep
-            found.append((label, settings, parts, variant, overrides, design))
-    counts = Counter(label for label, *_ in found)
-    unfit = {label for label, n in counts.items() if n > 1 or len(label) > MAX_LABEL} - study.keys()
+            parts = (variant.name, *sweep_parts) if has_parts else sweep_parts
+            candidates.append((label, settings, parts, variant, overrides, design))
+    counts = Counter(label for label, *_ in candidates)
+    unusable_labels = {
+        label for label, n in counts.items() if n > 1 or len(label) > MAX_LABEL
+    } - study.keys()
     scenarios = []
-    for n, (label, settings, parts, variant, overrides, design) in enumerate(found, 1):
-        fitting = f"{label[: MAX_LABEL - 10]}-{n}" if label in unfit else label
-        point = Point(label=fitting, settings=settings, parts=parts)
+    for n, (label, settings, parts, variant, overrides, design) in enumerate(candidates, 1):
+        final_label = f"{label[: MAX_LABEL - 10]}-{n}" if label in unusable_labels else label
+        point = Point(label=final_label, settings=settings, parts=parts)
         scenarios.append(Scenario(point, variant.name, overrides, design, variant.has_design))
     return scenarios
 
@@ -118,7 +134,7 @@ class _Variant(NamedTuple):
     name: str
     overrides: list[str]
     swept: list[str]
-    """The overrides that the point's other combinations do not all have."""
+    """The overrides that vary between the combinations of the named point."""
 
     @property
     def has_design(self) -> bool:
@@ -129,11 +145,11 @@ def _variants(name: str, typed: Sequence[str]) -> Iterator[_Variant]:
     words = list(map(for_hydra, typed))
     with in_point(name):
         combinations = expand(words)
-    if {*combinations[0]} <= {*words}:  # it sweeps nothing
+    if {*combinations[0]} <= {*words}:  # the named point has no sweep
         combinations = [words]
     shared = set(combinations[0]).intersection(*combinations)
-    for own in combinations:
-        yield _Variant(name, own, [word for word in own if word not in shared])
+    for combination in combinations:
+        yield _Variant(name, combination, [word for word in combination if word not in shared])
 
 
 def first_settings(study: Mapping[str, list[str]]) -> list[str]:
@@ -145,14 +161,22 @@ def first_settings(study: Mapping[str, list[str]]) -> list[str]:
 def points_of(
     config: ExperimentConfig, config_name: str, common: list[str], scenarios: Sequence[Scenario]
 ) -> StudyPoints:
-    """Return the scenarios, with the rows of its design in the place of each that has one.
+    """Return the points of the scenarios, replacing a scenario that has a design with its rows.
+
+    Args:
+        config: The base configuration.
+        config_name: The name of the primary file in `conf/`.
+        common: The overrides that all scenarios share.
+        scenarios: The result of `scenarios_of`.
 
     Raises:
         ConfigurationError: A design is invalid, or cannot be combined with other points.
     """
     if not scenarios:
         has_design = config.design.kind != "none"
-        return StudyPoints(_rows(config, config, config_name, common) if has_design else [], {})
+        return StudyPoints(
+            _design_rows(config, config, config_name, common) if has_design else [], {}
+        )
     points: list[Point] = []
     aliases: dict[str, str] = {}
     for scenario in scenarios:
@@ -161,7 +185,7 @@ def points_of(
             points.append(scenario.point)
         else:
             with in_point(scenario.name if scenario.has_own_design else ""):
-                points += _in_scenario(config, config_name, scenario, len(points))
+                points += _design_rows_in_scenario(config, config_name, scenario, len(points))
             n_alike = 1 if scenario.has_own_design else len(scenarios)
             planner_of(config).check_run_limit(max(len(points), n_alike * (len(points) - first)))
         aliases.setdefault(scenario.name, points[first].label)
@@ -170,7 +194,7 @@ def points_of(
     return StudyPoints(points, aliases)
 
 
-def _rows(
+def _design_rows(
     scenario: ExperimentConfig, base: ExperimentConfig, config_name: str, overrides: list[str]
 ) -> list[Point]:
     def compose(more: list[str]) -> dict[str, Any]:
@@ -179,7 +203,7 @@ def _rows(
     return design_points(scenario, compose, base, unresolved(config_name, overrides).values)
 
 
-def _in_scenario(
+def _design_rows_in_scenario(
     config: ExperimentConfig, config_name: str, scenario: Scenario, n_before: int
 ) -> Iterator[Point]:
     design = scenario.design
@@ -194,12 +218,14 @@ def _in_scenario(
             "design.seed_per_point applies to a whole experiment. Leave it out, or run this part alone"
         )
     base = config.model_copy(update={"design": design})
-    own = base.with_settings(scenario.point.settings)
-    for n, row in enumerate(_rows(own, base, config_name, scenario.overrides), n_before + 1):
+    scenario_config = base.with_settings(scenario.point.settings)
+    for n, row in enumerate(
+        _design_rows(scenario_config, base, config_name, scenario.overrides), n_before + 1
+    ):
         names = [row.label, scenario.point.label]
         label = "_".join(reversed(names) if scenario.has_own_design else names)
-        fitting = label if len(label) <= MAX_LABEL else f"p{n}"
-        yield Point(label=fitting, settings=row.settings, parts=scenario.point.parts)
+        final_label = label if len(label) <= MAX_LABEL else f"p{n}"
+        yield Point(label=final_label, settings=row.settings, parts=scenario.point.parts)
 
 
 def _expect_distinct(points: Sequence[Point]) -> None:
@@ -214,25 +240,24 @@ def _expect_distinct(points: Sequence[Point]) -> None:
 
 
 def with_shared_points_once(config: ExperimentConfig, study: StudyPoints) -> StudyPoints:
-    """Join the points that have the same runs in different parts. Planning refuses other repeats."""
+    """Merge points that have the same runs in different parts. Planning rejects other repeats."""
     if not any(point.parts for point in study.points):
         return study
     points: list[Point] = []
-    places: dict[str, int] = {}
+    indices: dict[str, int] = {}
     renamed: dict[str, str] = {}
     for point in study.points:
         settings = config.with_settings(point.settings).model_part()
         text = canonical_json([result_relevant(settings), settings.simulation.steps])
-        key = repr(
-            json.loads(text, parse_float=_as_number)
-        )  # a default of 1.0 and a typed 1 are one
-        place = places.setdefault(key, len(points))
-        if place == len(points) or {*point.parts} <= {*points[place].parts}:
+        # A default of 1.0 and a typed 1 count as the same value.
+        key = repr(json.loads(text, parse_float=_as_number))
+        index = indices.setdefault(key, len(points))
+        if index == len(points) or {*point.parts} <= {*points[index].parts}:
             points.append(point)
             continue
-        first = points[place]
+        first = points[index]
         parts = tuple(dict.fromkeys([*first.parts, *point.parts]))
-        points[place] = first.model_copy(update={"parts": parts})
+        points[index] = first.model_copy(update={"parts": parts})
         renamed[point.label] = first.label
     aliases = {name: renamed.get(label, label) for name, label in study.aliases.items()}
     return StudyPoints(points, renamed | aliases)

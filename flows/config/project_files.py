@@ -1,4 +1,4 @@
-"""Hydra plug-ins that read the user's configuration files, and the file that an error comes from."""
+"""Hydra plug-ins that read the user's configuration files, and trace errors to those files."""
 
 from __future__ import annotations
 
@@ -35,44 +35,44 @@ from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 BASE = "quorumlab"
-"""Second name of the package's `config.yaml`, by which a file of the same name can extend it."""
+"""An alias of the package's `config.yaml`, so that a user's `config.yaml` can extend it."""
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
 HEADER = re.compile(r"(?m)^# *@package +(\S+)")
-"""Hydra misses this line after a byte order mark, `---` or long comments."""
+"""The `@package` header. Hydra misses it after a byte order mark, `---` or long comments."""
 _read: ContextVar[dict[Path, ProjectFile]] = ContextVar("read")
 
 
 @dataclass(frozen=True)
 class ProjectFile:
-    """A file of the user's that Hydra has read."""
+    """A user's configuration file that Hydra has read."""
 
     name: str
     config_name: str
-    """What Hydra's messages call it, such as `study/quotas`."""
+    """The file's name in Hydra's messages, such as `study/quotas`."""
     values: dict[str, Any]
-    """Its unresolved values, by their dotted keys in the configuration."""
+    """The file's unresolved values, by their dotted keys in the configuration."""
 
 
 class ProjectSearchPath(SearchPathPlugin):
     """Puts the user's folders before the package's, for quorumlab's compositions only."""
 
     def manipulate_search_path(self, search_path: ConfigSearchPath) -> None:
-        """Add the folders."""
+        """Add the user's folders to Hydra's search path."""
         if _read.get(None) is not None:
             for folder in own_folders():
                 search_path.prepend("project", f"project://{folder}", anchor="main")
 
 
 class ProjectSource(FileConfigSource):
-    """A folder of the user's, without the `config.yaml` of another Hydra application."""
+    """A user's configuration folder. The `config.yaml` of another Hydra application is ignored."""
 
     @staticmethod
     def scheme() -> str:
-        """Return the scheme of its entries in the search path."""
+        """Return the URL scheme of this source's entries in the search path."""
         return "project"
 
     def is_config(self, config_path: str) -> bool:
-        """Return whether it has this file."""
+        """Return whether the folder provides this configuration file."""
         name = config_path.removesuffix(".yaml")
         folder = Path(self.path)
         if not super().is_config(config_path):
@@ -87,7 +87,7 @@ class ProjectSource(FileConfigSource):
         """Read a file.
 
         Raises:
-            ConfigurationError: it is not a YAML mapping, or is too large.
+            ConfigurationError: the file is not a YAML mapping, or is too large.
         """
         name = config_path.removesuffix(".yaml")
         file = Path(self.path, f"{name}.yaml")
@@ -118,7 +118,7 @@ class ProjectSource(FileConfigSource):
                 result.config["defaults"] = [
                     "/model/external",
                     *defaults,
-                ]  # it extends no other model
+                ]  # the file extends no other model
         package = result.header.get("package") or name.rpartition("/")[0].replace("/", ".")
         prefix = package.removeprefix("_global_").strip(".")
         if not prefix and not isinstance(content, dict):
@@ -139,11 +139,11 @@ def unreadable(file: Path, error: Exception) -> ConfigurationError:
 
 @contextmanager
 def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
-    """Let a Hydra that starts in the block read the user's folders.
+    """Let a Hydra instance that is initialised in the block read the user's folders.
 
     Raises:
-        ConfigurationError: that of the block, with the files that set the keys which it names. Keys of
-            `overrides` are not the fault of a file.
+        ConfigurationError: raised in the block. The message is prefixed with the files that set the
+            offending keys, except for keys that `overrides` set.
     """
     for plugin in (ProjectSource, ProjectSearchPath):
         Plugins.instance().register(plugin)
@@ -186,7 +186,7 @@ def _causes(error: BaseException | None) -> Iterator[BaseException]:
 
 
 def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
-    """Return the keys and groups that an error of ours, of pydantic or of Hydra is about."""
+    """Return the keys and groups that an error of quorumlab, Pydantic or Hydra refers to."""
     match error:
         case ConfigurationError(code="unknown-parameter" | "misspelt-parameter"):
             return [error.key, *(f"parameters.{name}" for name in error.subjects)]

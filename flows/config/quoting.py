@@ -1,12 +1,13 @@
-"""Find the quoting with which Hydra reads a value as the user has meant it.
+"""Find the quoting that makes Hydra parse a value as the user intended.
 
-A shell removes one pair of quotes before Hydra sees them, so advice such as "use quotes" is hard to follow.
-The error therefore ends with the user's own command, corrected:
+A shell removes one pair of quotes before Hydra sees them, so advice such as "use quotes" is hard to
+follow. The error therefore ends with the user's command, corrected:
 
     parameters.day=Mon (early),Tue      becomes     'parameters.day="Mon (early)",Tue'
     parameters.size=(10,20)             becomes     'parameters.size=[10,20]'
 
-We do not run that command ourselves, since the value may be a mistake, as in `rnage(1,5)`.
+The corrected command is not run automatically, because the value may be a mistake, as in
+`rnage(1,5)`.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from quorumlab.sim_core.text.messages import shown, without_logins
 
 QUOTED = r"""'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*\""""
 TOKEN = re.compile(rf"(?<![^\s,:(\[{{])(?:{QUOTED})(?![^\s,:)\]}}])|\\.|.", re.DOTALL)
-"""A sign, or a text in quotes. An apostrophe within a word begins none."""
+"""One character, or a quoted string. An apostrophe within a word does not start a string."""
 MAX_SHOWN = 200
 OPENING = ("(", "[", "{")
 CLOSING = (")", "]", "}")
@@ -36,7 +37,7 @@ class UnreadableValue(ConfigurationError):
     """Values that Hydra cannot read as they are written."""
 
     def __init__(self, overrides: Sequence[str]) -> None:
-        """Advise what works in place of the first, for a study's file or a call from Python."""
+        """Suggest a correction of the first override, for a study's file or a Python call."""
         self.overrides = overrides
         first = overrides[0]
         fixed = printable(corrected(first, is_sweep=True))
@@ -49,7 +50,7 @@ class UnreadableValue(ConfigurationError):
         )
 
     def for_command(self, arguments: Sequence[str]) -> ConfigurationError:
-        """Return the error with the corrected command, if its `arguments` have the overrides."""
+        """Return the error with the corrected command, if `arguments` contains the overrides."""
         is_sweep = not {"-m", "--multirun"}.isdisjoint(arguments)
         fixes = {
             word: corrected(word, is_sweep=is_sweep)
@@ -60,14 +61,14 @@ class UnreadableValue(ConfigurationError):
             return self
         command = shlex.join(["quorumlab", *(fixes.get(word, word) for word in arguments)])
         advice = (
-            "Texts with special signs need quotes, and lists need square brackets:\n"
+            "Strings with special characters need quotes, and lists need square brackets:\n"
             f"  {without_logins(command)}"
         )
         return ConfigurationError(self.problem, advice=advice)
 
 
 def is_readable(value: str) -> bool:
-    """Return whether Hydra's grammar takes a value. One of its functions may still refuse its arguments.
+    """Return whether a value is valid in Hydra's grammar, ignoring errors in function arguments.
 
     >>> [is_readable(value) for value in ("a b,c", "range(a,b)", "log(x)", "a=b")]
     [True, True, False, False]
@@ -81,8 +82,8 @@ def is_readable(value: str) -> bool:
 
 def has_open_bracket(value: str) -> bool:
     """Return whether a value begins like a list, a dictionary or a function, and is not closed."""
-    signs = TOKEN.findall(value)
-    is_open = sum(sign in OPENING for sign in signs) > sum(sign in CLOSING for sign in signs)
+    tokens = TOKEN.findall(value)
+    is_open = sum(token in OPENING for token in tokens) > sum(token in CLOSING for token in tokens)
     return is_open and re.match(r"\s*(\w*\(|[\[{])", value) is not None
 
 
@@ -98,11 +99,13 @@ def corrected(override: str, *, is_sweep: bool) -> str:
     """
     value = without_quoted_names(override).partition("=")[2]
     parts = _split(value, ",") if is_sweep else [value]
-    fixed = ",".join(_element(part) for part in parts if part.strip())
-    return override.removesuffix(value) + (fixed if fixed and is_readable(fixed) else _text(value))
+    fixed = ",".join(_corrected_value(part) for part in parts if part.strip())
+    return override.removesuffix(value) + (
+        fixed if fixed and is_readable(fixed) else _double_quoted(value)
+    )
 
 
-def _element(text: str) -> str:
+def _corrected_value(text: str) -> str:
     """Return one value in Hydra's grammar, with as few changes as possible."""
     text = text.strip()
     if text and is_readable(f"[{text}]") and len(_split(text, ",")) == 1:
@@ -111,42 +114,48 @@ def _element(text: str) -> str:
     parts = _split(text[1:-1], ",")
     items = [part for part in parts if part.strip()]
     if ends == "[]" or (ends == "()" and len(parts) > 1):
-        return f"[{','.join(map(_element, items))}]" if _is_nested(text) else _text(text)
+        return (
+            f"[{','.join(map(_corrected_value, items))}]"
+            if _is_nested(text)
+            else _double_quoted(text)
+        )
     pairs = [_split(item, ":") for item in items]
     if ends == "{}" and _is_nested(text) and all(len(pair) > 1 for pair in pairs):
-        entries = (f"{_key(key)}:{_element(':'.join(rest))}" for key, *rest in pairs)
+        entries = (
+            f"{_escaped_key(key)}:{_corrected_value(':'.join(rest))}" for key, *rest in pairs
+        )
         return f"{{{','.join(entries)}}}"
-    return _text(text)
+    return _double_quoted(text)
 
 
 def _is_nested(text: str) -> bool:
-    """Return whether the first bracket is closed by the last sign, unlike in `[a] or [b]`."""
-    depths = accumulate((sign in OPENING) - (sign in CLOSING) for sign in TOKEN.findall(text))
+    """Return whether the first bracket is closed by the last character, unlike in `[a] or [b]`."""
+    depths = accumulate((token in OPENING) - (token in CLOSING) for token in TOKEN.findall(text))
     *inner, last = depths
     return last == 0 and all(depth > 0 for depth in inner)
 
 
 def _split(text: str, separator: str) -> list[str]:
-    """Split a text at the separators that are outside brackets and quotes."""
+    """Split a string at the separators that are outside brackets and quotes."""
     parts = [""]
     depth = 0
-    for sign in TOKEN.findall(text):
-        depth = max(0, depth + (sign in OPENING) - (sign in CLOSING))
-        if sign == separator and depth == 0:
+    for token in TOKEN.findall(text):
+        depth = max(0, depth + (token in OPENING) - (token in CLOSING))
+        if token == separator and depth == 0:
             parts.append("")
         else:
-            parts[-1] += sign
+            parts[-1] += token
     return parts
 
 
-def _key(text: str) -> str:
-    """Return a key of a dictionary. Hydra has no quotes for those, only backslashes."""
+def _escaped_key(text: str) -> str:
+    """Return a dictionary key escaped with backslashes, because Hydra cannot quote keys."""
     text = text.strip()
     name = text[1:-1] if re.fullmatch(QUOTED, text) else text
     return re.sub(r"(?<!\\)[()\[\]{}:=,]", r"\\\g<0>", name)
 
 
-def _text(text: str) -> str:
-    """Return a text in double quotes, which read best inside the shell's single ones."""
-    escaped = re.sub(r'\\+(?="|\Z)', lambda found: found[0] * 2, text).replace('"', '\\"')
+def _double_quoted(text: str) -> str:
+    """Return a string in double quotes, which read best inside the shell's single quotes."""
+    escaped = re.sub(r'\\+(?="|\Z)', lambda match: match[0] * 2, text).replace('"', '\\"')
     return f'"{escaped}"'

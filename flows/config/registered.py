@@ -1,13 +1,14 @@
-"""The models that an operator has registered in `conf/model`, and what a form may set for them.
+"""The models that are registered in `conf/model`, and the values that a form may set for them.
 
-A form is trusted less than the command line. A user of the command line can run any program anyway. But
-a form can be filled in by anyone who may start a flow run, and its values are used with the rights of
-Prefect's worker, on that worker's host. A free choice of program or path would let that person execute
-code or read files there (see SECURITY.md).
+A form is trusted less than the command line. A user of the command line can run any program anyway.
+But a form can be filled in by anyone who may start a flow run, and its values are used with the
+rights of Prefect's worker, on that worker's host. A free choice of program or path would let that
+person execute code or read files there (see SECURITY.md).
 
-So values from a form are data: they choose no program, and a file only from what the project declares.
-`Registration.check` tests one value, and `refuse_untrusted` a whole configuration. The flows in
-`flows/deployed/` call them, and `model_form.py` there offers only fields that fit these rules.
+Values from a form are therefore treated as data: they cannot choose a program, and can choose only
+files that the project declares. `Registration.check` tests one value, and `refuse_untrusted` a
+whole configuration. The flows in `flows/deployed/` call them, and `model_form.py` there offers only
+fields that fit these rules.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")
 WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
-"""The text that a form may give to a parameter without choices."""
+"""The pattern of strings that a form may pass to a parameter without choices."""
 FROM_FORMS = {
     "parameters",
     "intervention",
@@ -62,17 +63,20 @@ FROM_FORMS = {
     "binding",
     "workspace",
 }
-"""Other settings of a model name code or files. Version, binding and workspace are checked apart."""
+"""The model settings that a form may set.
+
+The other settings refer to code or files. Version, binding and workspace are checked separately.
+"""
 OF_VALUES = ("parameters", SECTION)
-"""The sections with the model's own names."""
+"""The sections whose keys are defined by the user's model."""
 TABLES = "uncertainty.table"
-"""Under `choices`, it lists tables of draws."""
+"""The key under `choices` that lists the tables of draws which a form offers."""
 STEP_HELP = (
     "The first step with the change. The intervention is made only if you change one of its "
     "fields, or give one a list."
 )
 FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried"}
-"""The parts of a binding that change no run."""
+"""The parts of a binding that are only informative, and do not affect runs."""
 
 
 @dataclass(frozen=True)
@@ -81,7 +85,7 @@ class Registration:
 
     config: ExperimentConfig
     parameters: Mapping[str, Any]
-    """All its parameters, with their defaults."""
+    """All parameters of the model, with their defaults."""
     choices: Mapping[str, Sequence[Any]]
     """The values that a form offers for a parameter."""
     needed: Sequence[str]
@@ -93,15 +97,16 @@ class Registration:
     tables: Sequence[str] = ()
     """The tables of draws that a form offers."""
     descriptions: Mapping[str, str] = field(default_factory=dict)
-    """What the model's docstrings say of its parameters."""
+    """The descriptions of the parameters, from the model's docstrings."""
 
     prefix: str = "parameters."
-    """What the names of its parameters stand behind in a key."""
+    """The prefix that turns a parameter's name into its key."""
 
     def of_intervention(self) -> Registration:
-        """Return the model with the names of its declared intervention in place of its parameters.
+        """Return a registration whose parameters are the keys of the declared intervention.
 
-        So a form treats both alike. It cannot add a name, since an attribute may hold a path or a command.
+        This lets a form treat parameters and interventions in the same way. A form cannot add a key
+        to the intervention, because an attribute of the model may hold a path or a command.
         """
         section: dict[str, Any] = {}
         if isinstance(self.config, ExternalSettings):
@@ -118,7 +123,7 @@ class Registration:
             choices,
             needed=(),
             types=types | {STEP: "int"},
-            in_templates=(APPLY,),  # it names code
+            in_templates=(APPLY,),  # its value refers to code
             descriptions=descriptions,
             prefix=prefix,
         )
@@ -127,26 +132,27 @@ class Registration:
         """Check the value that a form gives to `parameters.NAME` or to `intervention.NAME`.
 
         Raises:
-            ConfigurationError: as `check`, or the model's file does not have that name of the intervention.
+            ConfigurationError: `check` rejects the value, or the intervention in the model's file
+                does not declare that name.
         """
         section, _, name = key.partition(".")
         if section != SECTION:
             self.check(name, value)
             return
-        own = self.of_intervention()
+        intervention = self.of_intervention()
         for path, _ in assignments({name: value}):
-            if part_at(own.parameters, path) is ABSENT:
+            if part_at(intervention.parameters, path) is ABSENT:
                 raise ConfigurationError(
                     "a form cannot set this. To allow it, give it a value in the model's file in conf/model",
                     key=f"{SECTION}.{path}",
                 )
-        own.check(name, value)
+        intervention.check(name, value)
 
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
 
         Raises:
-            ConfigurationError: it is not among the parameter's choices, or may name a file.
+            ConfigurationError: the value is not among the parameter's choices, or may name a file.
         """
         defaults = dict(leaves(dict(self.parameters)))
         listed_under = "" if self.prefix == "parameters." else self.prefix
@@ -171,7 +177,7 @@ class Registration:
 
 
 def is_word(text: str) -> bool:
-    """Return whether a form may give this text to a parameter without choices."""
+    """Return whether a form may pass this string to a parameter without choices."""
     return bool(re.fullmatch(WORD, text)) and not is_path(text)
 
 
@@ -185,7 +191,7 @@ def is_path(value: object) -> bool:
 
 
 def has_own_default() -> bool:
-    """Return whether the project's `conf/config.yaml` chooses one of its own models."""
+    """Return whether the project's `conf/config.yaml` chooses a user's model by default."""
     try:
         with initialized([], "config"), explained([]):
             return bool(unresolved("config", []).values.get("program"))
@@ -195,10 +201,12 @@ def has_own_default() -> bool:
 
 
 def registration(overrides: Sequence[str]) -> Registration:
-    """Return the model that overrides such as `model=fishery` choose. This imports it in its process.
+    """Return the registration of the model that overrides such as `model=fishery` choose.
+
+    This imports the model in the model's process.
 
     Raises:
-        ConfigurationError: its file or its program cannot be used.
+        ConfigurationError: the model's file or program cannot be used.
     """
     with initialized(overrides, "config") as (checked, _):
         values, _ = read_values("config", checked)
@@ -213,55 +221,55 @@ def registration(overrides: Sequence[str]) -> Registration:
                 key="choices",
             )
         tables = [str(name) for name in choices.pop(TABLES, ())]
-        change = (
+        intervention = (
             dict(leaves(values[SECTION], SECTION))
             if values.get("program") and SECTION in values
             else {}
         )
-        known = list(parameters | dict(leaves(parameters)) | change)
+        known = list(parameters | dict(leaves(parameters)) | intervention)
         expect_known("parameter", choices, known, "choices")
         config = experiment_config(values)
-        found: dict[str, Any] = {}
+        signature: dict[str, Any] = {}
         docstrings: list[str] = []
         if isinstance(config, ExternalSettings):
-            found = loaded_model_of(config).signature(config)
+            signature = loaded_model_of(config).signature(config)
             docstrings = loaded_model_of(config).description.get("docstrings", [])
-    needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
-    choices = found.get("choices", {}) | choices
+    needed = [name for name in signature.get("needed", []) if parameters.get(name, "") is None]
+    choices = signature.get("choices", {}) | choices
     return Registration(
         config,
         parameters,
         choices,
         needed,
-        found.get("types", {}),
-        found.get("in_templates", ()),
+        signature.get("types", {}),
+        signature.get("in_templates", ()),
         tables,
-        dict(_descriptions(found, docstrings)),
+        dict(_descriptions(signature, docstrings)),
     )
 
 
 def _descriptions(
     signature: Mapping[str, Any], docstrings: Sequence[str], prefix: str = ""
 ) -> Iterator[tuple[str, str]]:
-    """Yield dotted names with their descriptions, from the styles of Google, NumPy and Sphinx."""
+    """Yield dotted names with their descriptions, from Google, NumPy or Sphinx docstrings."""
     for text in docstrings:
-        with suppress(docstring_parser.ParseError):  # it is free text
-            for each in docstring_parser.parse(text).params:
-                for name in each.arg_name.split(",") if each.description else ():
-                    yield prefix + name.strip(), " ".join(str(each.description).split())
+        with suppress(docstring_parser.ParseError):  # a docstring may have any format
+            for parameter in docstring_parser.parse(text).params:
+                for name in parameter.arg_name.split(",") if parameter.description else ():
+                    yield prefix + name.strip(), " ".join(str(parameter.description).split())
     for name, inner in signature.get("objects", {}).items():
         yield from _descriptions(inner, inner.get("docstrings", ()), f"{prefix}{name}.")
 
 
 def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
-    """Check that an operator has registered the program of an experiment in `conf/model`, if it has one.
+    """Check that the program of an experiment, if there is one, is registered in `conf/model`.
 
     Raises:
         ConfigurationError: the program is not registered.
     """
-    if named := {"program", "python", "code"} & config.optimise.factors.keys():
+    if forbidden := {"program", "python", "code"} & config.optimise.factors.keys():
         raise ConfigurationError(
-            f"{min(named)} is chosen on the command line only", key="optimise.factors"
+            f"{min(forbidden)} is chosen on the command line only", key="optimise.factors"
         )
     for program in set(map(_program, _settings(config, points))) - {(None, None)}:
         if not any(_models_of(program)):
@@ -273,44 +281,57 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
 
 
 def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
-    """Check that a whole configuration from a form only sets data of a registered model, if it has one.
+    """Check that a configuration from a form sets only data, if it runs a user's model.
 
     Raises:
-        ConfigurationError: it names a program, class or file that the project does not declare.
+        ConfigurationError: the configuration names a program, class or file that the project does
+            not declare.
     """
     refuse_unregistered(config, points)
-    everything = _settings(config, points)
-    for program in set(map(_program, everything)) - {(None, None)}:
+    all_settings = _settings(config, points)
+    for program in set(map(_program, all_settings)) - {(None, None)}:
         models = [
             registration([f"model={name}", f"workspace={config.workspace}"])
             for name in _models_of(program)
         ]
         with planning_cache(config.workspace):
-            for settings in (each for each in everything if _program(each) == program):
+            for settings in (
+                candidate for candidate in all_settings if _program(candidate) == program
+            ):
                 objections = [_objection(settings, model) for model in models]
                 if all(objections):
                     raise ConfigurationError(objections[0])
 
 
-def _is_same_version(settings: dict[str, Any], own: dict[str, Any]) -> bool:
-    """Return whether settings have a model's code and files. Equal code hashes do not prove that."""
-    given, today = (version_of(Path(own["workspace"]), each) for each in (settings, own))
-    has_other_files = given is not None and today is not None and given.meanings != today.meanings
-    return bool(settings["code"] == own["code"]) and not has_other_files
+def _is_same_version(settings: dict[str, Any], registered: dict[str, Any]) -> bool:
+    """Return whether the settings have the same code and files as the registered model.
+
+    Equal code hashes alone do not prove this.
+    """
+    given, current = (
+        version_of(Path(registered["workspace"]), values) for values in (settings, registered)
+    )
+    has_other_files = (
+        given is not None and current is not None and given.meanings != current.meanings
+    )
+    return bool(settings["code"] == registered["code"]) and not has_other_files
 
 
 def _objection(settings: dict[str, Any], model: Registration) -> str | None:
     """Return why a form may not give these settings to a model; None if it may."""
-    own = model.config.model_dump(mode="json")
+    registered = model.config.model_dump(mode="json")
     search = settings["optimise"]
     fixed = [key for key in model.config.settings.model_fields if key not in FROM_FORMS]
-    if different := [key for key in (*fixed, "requirements") if settings.get(key) != own.get(key)]:
+    if different := [
+        key for key in (*fixed, "requirements") if settings.get(key) != registered.get(key)
+    ]:
         return (
             f"{different[0]}: a form cannot change this. Set it in the model's file in conf/model"
         )
-    if settings.get("frozen") and not _is_same_version(settings, own):
+    if settings.get("frozen") and not _is_same_version(settings, registered):
         return (
-            "frozen: a form runs today's version of a model. Take it from quorumlab run --cfg job"
+            "frozen: a form can run only the current version of a model. "
+            "Copy the value from quorumlab run --cfg job"
         )
     given = [(f"{at}.{k}", v) for at in OF_VALUES for k, v in settings.get(at, {}).items()]
     for key, factor in (search["factors"] or {}).items():
@@ -331,21 +352,21 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
     except ConfigurationError as error:
         return str(error)
     if not _has_own_binding(settings):
-        return "binding: a form cannot change this. Take it from quorumlab run --cfg job"
+        return "binding: a form cannot change this. Copy the value from quorumlab run --cfg job"
     return None
 
 
 def _has_own_binding(settings: dict[str, Any]) -> bool:
-    """Return whether settings have no binding, or the one that their model would get."""
+    """Return whether the settings have no binding, or the binding that their model would get."""
     if not settings.get("binding"):
         return True
-    found = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
-    return all(settings["binding"][key] == found[key] for key in found.keys() - FOR_READERS)
+    expected = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
+    return all(settings["binding"][key] == expected[key] for key in expected.keys() - FOR_READERS)
 
 
 def _settings(config: ExperimentConfig, points: Iterable[Point]) -> list[dict[str, Any]]:
     configs = (config, *(config.with_settings(point.settings) for point in points))
-    return [each.model_dump(mode="json") for each in configs]
+    return [point_config.model_dump(mode="json") for point_config in configs]
 
 
 def _program(settings: Mapping[str, Any]) -> tuple[str | None, str | None]:

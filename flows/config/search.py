@@ -33,7 +33,7 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
         )
     if config.experiment.until is not None:
         raise ConfigurationError(
-            "the points of an optimisation have the same number of replicates each: "
+            "all points of an optimisation have the same number of replicates: "
             "set experiment.replicates",
             key="experiment.until",
         )
@@ -53,12 +53,12 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
         for index, group in enumerate(factors)
         if is_group(group)
     }
-    found = config.optimise.model_copy(update={"choices": choices})
-    return config.with_settings({"optimise": found.model_dump(mode="json")})
+    optimise = config.optimise.model_copy(update={"choices": choices})
+    return config.with_settings({"optimise": optimise.model_dump(mode="json")})
 
 
 def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
-    """Return a row for each combination of choices, the first value of all else."""
+    """Return a row for each combination of group choices, with other factors' first values."""
     parts = [
         names if is_group(key) else [names.low if isinstance(names, Range) else names[0]]
         for key, names in factors.items()

@@ -1,4 +1,7 @@
-"""The folders of configuration files: those of the command line, the project's `conf/`, the package's."""
+"""The folders in which configuration files are searched.
+
+These are the folders given on the command line, the project's `conf/` and the package's `conf/`.
+"""
 
 from __future__ import annotations
 
@@ -12,45 +15,47 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.system.folders.project import project_folder
 
 CONF = Path(__file__).resolve().parents[2] / "conf"
-_named: ContextVar[tuple[Path | None, Path | None]] = ContextVar("named", default=(None, None))
-_noted: ContextVar[set[Path]] = ContextVar("noted")
+_folder_options: ContextVar[tuple[Path | None, Path | None]] = ContextVar(
+    "named", default=(None, None)
+)
+_noted_files: ContextVar[set[Path]] = ContextVar("noted")
 
 
 @contextmanager
 def noting_files(files: set[Path]) -> Iterator[None]:
-    """Within the block, add the user's files that a configuration is made of to a set."""
-    token = _noted.set(files)
+    """During the block, add each user's file that a configuration uses to the set `files`."""
+    token = _noted_files.set(files)
     try:
         yield
     finally:
-        _noted.reset(token)
+        _noted_files.reset(token)
 
 
 def note_file(file: Path) -> None:
-    """See `noting_files`."""
-    _noted.get(set()).add(Path(os.path.normpath(file.absolute())))
+    """Record that a configuration uses a file, if `noting_files` is active."""
+    _noted_files.get(set()).add(Path(os.path.normpath(file.absolute())))
 
 
 @contextmanager
 def searching(config_path: Path | None = None, config_dir: Path | None = None) -> Iterator[None]:
-    """Within the block, let `config_path` replace the project's `conf/`, and `config_dir` follow it.
+    """In the block, search `config_path` instead of the project's `conf/`, then `config_dir`.
 
     Raises:
-        ConfigurationError: one of them is not a folder.
+        ConfigurationError: `config_path` or `config_dir` is not a folder.
     """
     for option, folder in (("--config-path", config_path), ("--config-dir", config_dir)):
         if folder is not None and not folder.expanduser().is_dir():
             raise ConfigurationError(f"{option} {folder}: there is no such folder")
-    token = _named.set((config_path, config_dir))
+    token = _folder_options.set((config_path, config_dir))
     try:
         yield
     finally:
-        _named.reset(token)
+        _folder_options.reset(token)
 
 
 def own_folders() -> list[Path]:
     """Return the user's folders, in the order in which they are searched."""
-    config_path, config_dir = _named.get()
+    config_path, config_dir = _folder_options.get()
     named = filter(None, (config_path or project_folder() / "conf", config_dir))
     folders = dict.fromkeys(folder.expanduser().resolve() for folder in named)
     return [folder for folder in folders if folder != CONF and folder.is_dir()]
@@ -58,18 +63,18 @@ def own_folders() -> list[Path]:
 
 def is_config_path(folder: Path) -> bool:
     """Return whether `--config-path` names this folder."""
-    config_path, _ = _named.get()
+    config_path, _ = _folder_options.get()
     return config_path is not None and config_path.expanduser().resolve() == folder
 
 
 def groups() -> list[str]:
-    """Return the names of all groups."""
+    """Return the names of all Hydra config groups."""
     files = (file for folder in (*own_folders(), CONF) for file in folder.glob("*/*.yaml"))
     return sorted({file.parent.name for file in files} - {"hydra"})
 
 
 def files_of(group: str) -> dict[str, Path]:
-    """Return the file of each choice of a group. A user's file hides the package's."""
+    """Return the file of each choice of a group. The user's files take precedence."""
     folders = reversed((*own_folders(), CONF))
     files = {file.stem: file for folder in folders for file in (folder / group).glob("*.yaml")}
     return dict(sorted(files.items()))

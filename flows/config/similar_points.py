@@ -1,13 +1,13 @@
-"""Compose the points of a large sweep by setting their numbers on a point that is composed already.
+"""Compose the points of a large sweep quickly, by changing numbers in an already composed point.
 
-Composing a point in full takes 2 ms: Hydra's values are copied, checked and completed by the model. But
-the points of a sweep mostly differ in a few numbers. Overrides that are equal apart from their numbers
-have the same *pattern*, and `SimilarPoints` sets the numbers on the last point of that pattern, as a
-design does.
+Composing a point in full takes 2 ms: Hydra's values are copied, checked and completed by the model.
+But the points of a sweep mostly differ in a few numbers. Overrides that are equal apart from their
+numbers have the same *pattern*, and `SimilarPoints` sets the numbers on the last fully composed
+point of that pattern, as a design does.
 
-A number can have further effects. For example, AgentPy's `parameters.steps` also sets the length of a run.
-So the first `N_COMPARED` values of each key are composed in full, and compared with the quick result. After
-one difference, all points of that pattern are composed in full.
+A number can have side effects. For example, AgentPy's `parameters.steps` also sets the length of a
+run. So the first `N_COMPARED` values of each key are composed in full, and compared with the quick
+result. After one difference, all points of that pattern are composed in full.
 
 In a grid of 100 x 100 numbers, 31 points are composed in full.
 """
@@ -35,7 +35,7 @@ from quorumlab.sim_core.schema import ModelSettings
 N_COMPARED = 16
 NUMBER = re.compile(r"\+*([\w.]+)=(-?(?:0|[1-9][0-9]*)(\.[0-9]+)?(e[-+]?[0-9]+)?)", re.ASCII)
 SECTIONS = {*OF_THE_PROCESS, *ExperimentConfig.model_fields.keys() - ModelSettings.model_fields}
-"""Only Hydra can let a value in these sections follow a number."""
+"""The sections in which only Hydra can update a value that depends on a swept number."""
 Numbers = dict[str, int | float]
 
 
@@ -44,20 +44,24 @@ class _Pattern:
     """What is known about points that differ only in their numbers."""
 
     values: dict[str, Any]
+    """The last point that was composed in full, before validation."""
     config: ExperimentConfig
-    """The last point that was composed in full, before and after its validation."""
+    """The last point that was composed in full, after validation."""
     is_settable: bool
     compared: defaultdict[str, set[int | float]] = field(default_factory=lambda: defaultdict(set))
 
     def is_proven(self, numbers: Numbers) -> bool:
-        """Return whether each number has been compared, or enough other values of its key."""
+        """Return whether each number, or enough other values of its key, has been compared."""
         return all(
             value in self.compared[key] or len(self.compared[key]) >= N_COMPARED
             for key, value in numbers.items()
         )
 
     def with_numbers(self, numbers: Numbers) -> ExperimentConfig | None:
-        """Return the point with these numbers. None if it is invalid, which composing will explain."""
+        """Return the point with these numbers, or None if that point is invalid.
+
+        Composing an invalid point in full then raises the error that explains the problem.
+        """
         try:
             values = with_values(self.values, numbers)
             changed = {key: part for key, part in values.items() if part is not self.values[key]}
@@ -99,7 +103,7 @@ class SimilarPoints:
             pattern = _Pattern(values, config, is_settable=not needs_hydra)
             self._patterns[words] = pattern
         elif pattern.is_settable:
-            # JSON tells 1 from 1.0, as run keys do.
+            # JSON distinguishes 1 from 1.0, as run keys do.
             is_same = quick is not None and quick.model_dump_json() == config.model_dump_json()
             pattern.is_settable = is_same
             pattern.values = values
@@ -113,12 +117,12 @@ class SimilarPoints:
         words = []
         numbers: Numbers = {}
         for word in overrides:
-            found = None if word in self._common else _number_in(word)
-            if found is None:
+            key_and_number = None if word in self._common else _number_in(word)
+            if key_and_number is None:
                 words.append(word)
             else:
-                words.append(found[0])
-                numbers[found[0]] = found[1]
+                words.append(key_and_number[0])
+                numbers[key_and_number[0]] = key_and_number[1]
         return tuple(words), numbers
 
 

@@ -1,4 +1,4 @@
-"""What takes the place of Hydra's launcher `submitit_slurm`."""
+"""Advice on what to use instead of Hydra's launcher `submitit_slurm`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ OPTIONS = {name: f"--{name.replace('_', '-')}={{}}" for name in SAME} | {
 
 
 def instead_of_submitit(overrides: Sequence[str]) -> str:
-    """Return advice with the command that does what these overrides ask of the launcher."""
+    """Return advice with the quorumlab command that is equivalent to these launcher overrides."""
     kept = []
     options = []
     dropped = []
@@ -42,11 +42,12 @@ def instead_of_submitit(overrides: Sequence[str]) -> str:
             options.append(OPTIONS[name].format(value.strip("'\"")))
         elif word != LAUNCHER:
             dropped.append(name)
-    own = ["executor=slurm"]
+    slurm_overrides = ["executor=slurm"]
     if options:
-        own.append(f"executor.sbatch={shlex.join(options)}")
-    rest = f" It has nothing for {', '.join(dropped)}." if dropped else ""
+        slurm_overrides.append(f"executor.sbatch={shlex.join(options)}")
+    unsupported = f" There is no equivalent of {', '.join(dropped)}." if dropped else ""
     return (
-        f"quorumlab submits one job for all runs, so ask for the CPUs and the time of all.{rest} Use:\n"
-        f"  {shlex.join(['quorumlab', 'run', '-m', *kept, *own])}"
+        "quorumlab submits one job for all runs, so ask for enough CPUs and time for all of them."
+        f"{unsupported} Use:\n"
+        f"  {shlex.join(['quorumlab', 'run', '-m', *kept, *slurm_overrides])}"
     )

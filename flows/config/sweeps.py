@@ -1,7 +1,7 @@
 """The combinations of a sweep, from the command line and from `hydra.sweeper.params`.
 
-A sweep is one experiment, without Hydra's launchers and sweepers. Their separate jobs would each start
-their own services, and nothing would compare them.
+A sweep is one experiment, without Hydra's launchers and sweepers. Their separate jobs would each
+start their own services, and nothing would compare their results.
 """
 
 from __future__ import annotations
@@ -22,33 +22,40 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.text.messages import listed, shortened
 
 MAX_COMBINATIONS = 1_000_000
-"""Maximum number of points in a sweep. It is the default of `limits.max_runs`, which also bounds a design."""
+"""Maximum number of points in a sweep: the default of `limits.max_runs`, which bounds designs."""
 MAX_SEEDS_SHOWN = 100
 
 
 def expand(overrides: Sequence[str]) -> list[list[str]]:
     """Return one list of overrides per combination of a sweep.
 
-    With `adversary=none,poisoner adversary.share=0.1,0.2` the share is left out for `none`, which has none:
-    that makes three combinations. Of several overrides of a key, the last one counts.
+    With `adversary=none,poisoner
+    adversary.share=0.1,0.2` the share is omitted for `adversary=none`, which has no such key, so
+    there are three combinations. If a key has several overrides, the last override wins.
 
     Raises:
         ConfigurationError: an override cannot be understood, or there are too many combinations.
     """
     with explained(overrides):
-        found: dict[str, list[str]] = {}
+        alternatives: dict[str, list[str]] = {}
         for word in overrides:
             key, _, value = word.partition("=")
             is_mapping = value.startswith("{")  # these are merged
-            found[word if is_mapping else key_of(key)] = _alternatives(word)
-    _refuse_swept_seeds(found)
-    parts = list(found.values())
-    _check_size(found)
+            alternatives[word if is_mapping else key_of(key)] = _alternatives(word)
+    _refuse_swept_seeds(alternatives)
+    parts = list(alternatives.values())
+    _check_size(alternatives)
     choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
     sweeps = []
     for combination in itertools.product(*parts):
-        others = [word for word in choices if word not in combination]
-        sweeps.append([word for word in combination if not _is_of(word, others, combination)])
+        other_choices = [word for word in choices if word not in combination]
+        sweeps.append(
+            [
+                word
+                for word in combination
+                if not _belongs_to_other_choice(word, other_choices, combination)
+            ]
+        )
     return [list(sweep) for sweep in dict.fromkeys(map(tuple, sweeps))]
 
 
@@ -96,24 +103,32 @@ def _alternatives(override: str) -> list[str]:
     (parsed,) = parser.parse_overrides([with_readable_key(override)])
     if not parsed.is_sweep_override():
         return [override]
-    return [f"{key}={each}" for each in itertools.islice(_values(parsed), MAX_COMBINATIONS + 1)]
+    return [f"{key}={value}" for value in itertools.islice(_values(parsed), MAX_COMBINATIONS + 1)]
 
 
 def _values(override: Override) -> Iterator[object]:
-    """Return the values of a sweep. Hydra's own range(0.1,0.4,0.1) has 0.30000000000000004 and 0.4."""
+    """Return the values of a sweep.
+
+    Ranges of floats use decimal arithmetic, because Hydra's `range(0.1,0.4,0.1)` includes
+    0.30000000000000004 and 0.4.
+    """
     sweep = override.value()
     if not isinstance(sweep, RangeSweep):
         return override.sweep_string_iterator()
-    whole = sweep.range()
-    if isinstance(whole, range):
-        return iter(whole)
-    start, stop, step = (Decimal(f"{each:.15g}") for each in (sweep.start, sweep.stop, sweep.step))
+    hydra_range = sweep.range()
+    if isinstance(hydra_range, range):
+        return iter(hydra_range)
+    start, stop, step = (
+        Decimal(f"{number:.15g}") for number in (sweep.start, sweep.stop, sweep.step)
+    )
     if not step:
         raise ValueError("the step of a range must not be zero")
     return (float(start + n * step) for n in range(math.ceil((stop - start) / step)))
 
 
-def _is_of(override: str, others: Sequence[str], combination: Sequence[str]) -> bool:
-    """Return whether a key belongs to another choice of its group, and not to that of a combination."""
+def _belongs_to_other_choice(
+    override: str, others: Sequence[str], combination: Sequence[str]
+) -> bool:
+    """Return whether a key belongs to other choices of its group, but not to the chosen one."""
     owners = owners_of(override.partition("=")[0])
     return any(word in owners for word in others) and not any(w in owners for w in combination)

@@ -1,4 +1,4 @@
-"""Which key each column of a table of scenarios or draws sets, and to which values."""
+"""Map the columns of a table of scenarios or draws to keys, and their cells to values."""
 
 from __future__ import annotations
 
@@ -25,33 +25,45 @@ if TYPE_CHECKING:
 def known_keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Return the keys of a model's settings, with their values at the first point that has them."""
     base = config.model_part().model_dump(mode="json")
-    found: dict[str, Any] = {}
+    keys: dict[str, Any] = {}
     for point in points:
         values = base | dict(point)
         for key, value in leaves(values):
-            found.setdefault(key, value)
+            keys.setdefault(key, value)
             while "." in key:  # a list can be given whole
                 key = key.rpartition(".")[0]
-                whole = part_at(values, key)
-                if isinstance(whole, list):
-                    found.setdefault(key, whole)
-    return found
+                parent = part_at(values, key)
+                if isinstance(parent, list):
+                    keys.setdefault(key, parent)
+    return keys
 
 
 def matches(name: str, known: Mapping[str, Any], *, is_exact: bool = False) -> list[str]:
-    """Return the keys that a column may mean. A parameter comes before a setting of the same name.
+    """Return the keys that a column name may refer to.
 
-    Unless `is_exact`, case and spaces count only if they decide between two keys.
+    A parameter takes precedence over a setting of the same name.
+
+    Args:
+        name: The name of the column.
+        known: The model's keys, from `known_keys`.
+        is_exact: Whether the spelling must match exactly. Otherwise, case, spaces, hyphens and
+            underscores are ignored if no key matches exactly.
     """
     if exact := [key for key in (f"parameters.{name}", name) if key in known][:1]:
         return exact
     has_parameters = any(key.startswith("parameters.") for key in known)
     keys = [key for key in known if key.startswith("parameters.") or not has_parameters]
-    if (found := [key for key in keys if key.endswith(f".{name}")]) or is_exact:
-        return found
-    whole = [key for key in known if _folded(key) in (_folded(name), _folded(f"parameters.{name}"))]
-    own = [key for key in whole if key in keys]
-    return own or whole or [key for key in keys if _folded(key).endswith(f".{_folded(name)}")]
+    if (by_suffix := [key for key in keys if key.endswith(f".{name}")]) or is_exact:
+        return by_suffix
+    by_full_name = [
+        key for key in known if _folded(key) in (_folded(name), _folded(f"parameters.{name}"))
+    ]
+    preferred = [key for key in by_full_name if key in keys]
+    return (
+        preferred
+        or by_full_name
+        or [key for key in keys if _folded(key).endswith(f".{_folded(name)}")]
+    )
 
 
 def _folded(name: str) -> str:
@@ -62,38 +74,45 @@ def keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[
     """Return the key that each column sets.
 
     Raises:
-        ConfigurationError: a column sets none, or could set several.
+        ConfigurationError: a column matches no key, or several keys.
     """
     keys: dict[str, str] = {}
-    own = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
+    parameters = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
     for name in names:
-        if not (found := matches(name, known)):
+        if not (candidates := matches(name, known)):
             if name.rpartition(".")[2].lower() in SEED_NAMES:
                 raise ConfigurationError(SET_PER_REPLICATE, key=f"{place}, column {shown(name)}")
             if name.startswith("intervention."):
                 raise ConfigurationError(
-                    f"give it a value for empty cells too: {name}=VALUE",
+                    f"also set a default for its empty cells: {name}=VALUE",
                     key=f"{place}, column {shown(name)}",
                 )
-            expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
-        if len(found) > 1 or found[0] in keys.values():
+            expect_known("key", [name], parameters or list(known), f"{place}, column {shown(name)}")
+        if len(candidates) > 1 or candidates[0] in keys.values():
             raise ConfigurationError(
-                f"column {shown(name)} could be {listed(found)}, or repeats another. Write one full key",
+                f"column {shown(name)} could be {listed(candidates)}, or repeats another. Write one full key",
                 key=place,
             )
-        keys[name] = found[0]
+        keys[name] = candidates[0]
     if not keys:
         raise ConfigurationError(
-            "it has no column with a key or the name of a parameter", key=place
+            "the table has no column with a key or the name of a parameter", key=place
         )
     return keys
 
 
 def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> list[Any]:
-    """Return the cells of a column as values of the kind of the key's default.
+    """Convert the cells of a column to the type of the key's default. Empty cells become `KEEP`.
+
+    Args:
+        cells: The table.
+        name: The name of the column.
+        key: The key that the column sets.
+        default: The value of that key in the configuration.
+        source: The name of the table, for error messages.
 
     Raises:
-        ConfigurationError: a cell is no such value, or its percent sign has two readings.
+        ConfigurationError: a cell cannot be converted, or its percent sign is ambiguous.
     """
     from quorumlab.sim_core.tables.numbers import TRUTH, numbers_of
 
@@ -129,18 +148,18 @@ def values_of(cells: Cells, name: str, key: str, default: Any, source: str) -> l
 def _expect_shares(
     cells: Cells, name: str, key: str, default: Any, numbers: Sequence[float], source: str
 ) -> None:
-    """Refuse percent signs if the key counts in percent: by its default, or else by its name."""
+    """Reject percent signs if the key's default, or else its name, suggests a value in percent."""
     from quorumlab.sim_core.tables.numbers import percent_in
 
     pairs = zip(cells.frame[name], numbers, strict=True)
     if not (sizes := [abs(number) for cell, number in pairs if cell.endswith("%") and number]):
         return
     size = abs(default) if isinstance(default, int | float) else 0
-    is_named = bool(re.search("percent|pct", key.lower()))
-    if size > max(1, 10 * max(sizes)) or (is_named and not 0 < size < 1):
-        why = f"its default is {default:g}" if size else "it seems to count in percent"
+    has_percent_name = bool(re.search("percent|pct", key.lower()))
+    if size > max(1, 10 * max(sizes)) or (has_percent_name and not 0 < size < 1):
+        reason = f"its default is {default:g}" if size else "it seems to count in percent"
         raise ConfigurationError(
-            f"{source}, column {shown(name)}: {percent_in(cells.frame[name], cells.decimal)}, but {why}. "
+            f"{source}, column {shown(name)}: {percent_in(cells.frame[name], cells.decimal)}, but {reason}. "
             "Remove the percent signs, and write the values as the model takes them"
         )
 
@@ -152,15 +171,25 @@ def reading_of(
     row: str,
     label: str | None = None,
 ) -> str:
-    """Say how a table was read. `row` is what one of its rows is, and `label` the column that names them."""
+    """Return a description of how a table was read, for the user.
+
+    Args:
+        cells: The table.
+        keys: The key that each column sets, by column name.
+        known: The model's keys with their values, from `known_keys`.
+        row: The noun for one row, such as "scenario" or "draw".
+        label: The column that contains the rows' labels, if any.
+    """
     from quorumlab.sim_core.tables.numbers import percent_in
 
     n = len(cells.frame)
-    own = [name for name, key in keys.items() if key in (name, f"parameters.{name}")]
+    exact_columns = [name for name, key in keys.items() if key in (name, f"parameters.{name}")]
     size = f"1 {row}" if n == 1 else f"{n:,} {row}s"
-    parts = [f"{size} of {listed(own)}" if own else size]
-    if others := [f"{name} sets {key}" for name, key in keys.items() if name not in own]:
-        parts.append(listed(others))
+    parts = [f"{size} of {listed(exact_columns)}" if exact_columns else size]
+    if mappings := [
+        f"{name} sets {key}" for name, key in keys.items() if name not in exact_columns
+    ]:
+        parts.append(listed(mappings))
     if label:
         parts.append(f"named by the column {label}")
     for name, key in keys.items():

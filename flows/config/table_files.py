@@ -1,4 +1,4 @@
-"""Read the file that a setting names, with advice in the terms of that setting."""
+"""Read the table that a setting names. Errors give advice that refers to the setting."""
 
 from __future__ import annotations
 
@@ -25,10 +25,18 @@ def cells_of_setting(
     max_rows: int = MAX_TABLE_ROWS,
     if_too_long: str = "",
 ) -> Cells:
-    """Return the table in a file. `columns` are those that the user has named.
+    """Return the table in a file.
+
+    Args:
+        key: The setting that names the file, such as `design.path`.
+        file: The path of the file.
+        sheet: The sheet to read from a workbook.
+        columns: The columns that the user has named.
+        max_rows: The maximum number of rows.
+        if_too_long: The advice to give if the table has more than `max_rows` rows.
 
     Raises:
-        ConfigurationError: it cannot be read, or has too many rows. `if_too_long` is the advice then.
+        ConfigurationError: the file cannot be read, or has too many rows.
     """
     from quorumlab.sim_core.tables.sizes import TOO_LONG  # imports pandas
 
@@ -40,12 +48,12 @@ def cells_of_setting(
         add_header = "Add a first row with the names of the columns"
         if section == "calibrate":
             add_header += ". If it has them, name one with calibrate.time"
-        own = {
+        advice_by_code = {
             TOO_LONG: if_too_long,
             "no-header": add_header,
             "several-sheets": "Save the sheet with the draws as CSV"
             if section == "uncertainty"
             else f"Choose with one of: {listed(sheets)}",
         }
-        advice = own.get(error.code) or error.advice
+        advice = advice_by_code.get(error.code) or error.advice
         raise ConfigurationError(error.problem, key=key, subjects=(key,), advice=advice) from error

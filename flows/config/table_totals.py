@@ -1,19 +1,21 @@
-"""Find the rows of a table of scenarios or draws that only add up other rows.
+"""Find the rows of a table of scenarios or draws that only summarise other rows.
 
-A sheet of scenarios often ends with a total, which must not be simulated. But the label alone cannot
-decide, because `total` is also a good name for a scenario. So the numbers decide:
+A sheet of scenarios often ends with a total, which must not be simulated. But the label alone
+cannot decide, because `total` is also a good name for a scenario. So the numbers decide:
 
     scenario   budget   share          scenario   closed
     schools    20       0.1            none       0
     shops      30       0.3            partial    0.5
     Total      50       0.2            total      1
 
-The left row is a total: its label says so, and each of its numbers is the sum or the mean of those
-above it. The right row is a scenario. Subtotals between the rows are found in the same way.
+The last row on the left is a total: it has such a label, and each of its numbers is the sum or the
+mean of the numbers above. The last row on the right is a scenario. Subtotals between the rows are
+found in the same way.
 
-A row `Average` between a low and a high scenario may well be meant as one. So a row that is named after
-another statistic, or has further words as in `total lockdown`, is left out only if it belongs to a block of statistics, with a total or a standard
-deviation. If such a row stays although one of its numbers fits, the reading of the table says so.
+A row `Average` between a low and a high scenario may well be a scenario itself. A row that is named
+after another statistic, or whose label has further words as in `total lockdown`, is therefore
+removed only if it belongs to a block of statistics that includes a total or a standard deviation.
+If such a row is kept although one of its numbers matches the statistic, a note tells the user.
 """
 
 from __future__ import annotations
@@ -32,11 +34,11 @@ if TYPE_CHECKING:
 
 Statistic = Callable[[Sequence[float]], float]
 ROUNDING = 0.005
-"""A sheet shows rounded numbers, so a statistic may differ by this share."""
+"""A sheet shows rounded numbers, so a statistic may differ by this fraction."""
 
 
 class _Kind(NamedTuple):
-    """What a row may be, by the first word of its label."""
+    """A kind of summary row, recognised by the first word of the row's label."""
 
     words: str
     statistics: tuple[Statistic, ...]
@@ -62,16 +64,23 @@ KINDS = (
 
 
 def without_totals(cells: Cells, names: Sequence[str]) -> Cells:
-    """Return a table without its totals, and with a note on them. `names` are the columns that set keys."""
+    """Return the table without its summary rows, and with notes about those rows.
+
+    Args:
+        cells: The table.
+        names: The columns that set keys.
+    """
     totals: list[int] = []
     unclear: list[int] = []
     labels = _labels(cells)
     kinds = {number: kind for number, label in labels.items() if (kind := _kind_of(label))}
-    named = [number for number in labels if number not in kinds]
+    ordinary_rows = [number for number in labels if number not in kinds]
     for number, kind in kinds.items():
-        above = [each for each in named if each < number]
-        last_total = max((each for each in totals if each < max(above, default=0)), default=0)
-        group = [each for each in above if each > last_total]
+        above = [row_number for row_number in ordinary_rows if row_number < number]
+        last_total = max(
+            (row_number for row_number in totals if row_number < max(above, default=0)), default=0
+        )
+        group = [row_number for row_number in above if row_number > last_total]
         with_totals = sorted([*above, *totals])
         candidates = (above, group, with_totals)
         fits = max((_fits(cells, names, number, rows, kind) for rows in candidates), key=sum)
@@ -79,7 +88,7 @@ def without_totals(cells: Cells, names: Sequence[str]) -> Cells:
             totals.append(number)
         elif any(fits):
             unclear.append(number)
-    last_row = max(named, default=0)
+    last_row = max(ordinary_rows, default=0)
     if max(totals, default=0) > last_row:
         totals += [number for number in unclear if number > last_row]
     notes = [
@@ -92,7 +101,7 @@ def without_totals(cells: Cells, names: Sequence[str]) -> Cells:
 
 
 def _labels(cells: Cells) -> dict[int, str]:
-    """Return the first cell with a letter of each row, by the row's number."""
+    """Return each row's first cell that contains a letter, by row number."""
     return {
         number: next((cell for cell in row if any(map(str.isalpha, cell))), "")
         for number, *row in cells.frame.itertuples()
@@ -104,7 +113,11 @@ def _kind_of(label: str) -> _Kind | None:
 
 
 def _is_only_statistic(label: str, kind: _Kind, *, has_values: bool) -> bool:
-    """Return whether a label is no likely name of a scenario, as `total lockdown` or `std` for the defaults."""
+    """Return whether a label can only name a statistic.
+
+    Labels such as `total lockdown`, or `std` for a row of default values, are likely to name
+    scenarios.
+    """
     is_bare = re.fullmatch(rf"(?i)({kind.words})\W*(\(.*\))?", label) is not None
     return is_bare and not kind.may_be_scenario and (has_values or math.fsum in kind.statistics)
 
@@ -112,7 +125,7 @@ def _is_only_statistic(label: str, kind: _Kind, *, has_values: bool) -> bool:
 def _fits(
     cells: Cells, names: Sequence[str], number: int, rows: Sequence[int], kind: _Kind
 ) -> list[bool]:
-    """Return for each value of a row, apart from its label, whether it is a statistic of some rows."""
+    """Return whether each value of a row, except its label, is a statistic of the given rows."""
     from quorumlab.sim_core.tables.numbers import is_missing, number_in  # imports pandas
 
     row = cells.row(number)
@@ -124,7 +137,11 @@ def _fits(
             continue
         value = number_in(row[name], decimal)
         column = (number_in(cell, decimal) for cell in cells.frame.loc[list(rows), name])
-        others = [each for each in column if each is not None and math.isfinite(each)]
+        others = [
+            cell_value
+            for cell_value in column
+            if cell_value is not None and math.isfinite(cell_value)
+        ]
         results = [statistic(others) for statistic in kind.statistics] if others else []
         fits.append(
             value is not None and any(math.isclose(value, r, rel_tol=ROUNDING) for r in results)

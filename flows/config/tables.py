@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 LABELS = ("label", "scenario", "name", "point")
 COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
 NO_KEYS = re.compile(rf"{COUNTERS}|\w+__|(note|comment|remark|description)s?", re.IGNORECASE)
-"""Columns that samplers and people add. They are left out, unless the model has such a key."""
+"""Columns that samplers and people add. They are ignored unless the model has such a key."""
 FOOTNOTE = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*|`{3,}", re.IGNORECASE)
 
 
@@ -46,27 +46,34 @@ class Scenarios(NamedTuple):
     keys: list[str]
     rows: list[tuple[Any, ...]]
     labels: list[str]
-    """Empty if no column has any."""
+    """The label of each row. Empty if the table has no label column."""
     reading: str
+    """A description of how the table was read."""
 
 
 def with_table_of_draws(
     config: ExperimentConfig, points: Sequence[Mapping[str, Any]]
 ) -> ExperimentConfig:
-    """Return a configuration with the content of `uncertainty.table`, given the settings of its points.
+    """Return the configuration with the content of `uncertainty.table`.
+
+    Args:
+        config: The base configuration.
+        points: The settings of each point. Columns may set any key that one of the points has.
 
     Raises:
-        UserError: it cannot be read, a column is no key, or a cell is empty.
+        UserError: the table cannot be read, a column matches no key, or a cell is empty.
     """
     settings = config.uncertainty
     place = "uncertainty.table"
     if settings.table is None:
         return config
-    cells, warnings = _draws(settings.table, config.workspace, place)
+    cells, warnings = _read_draws(settings.table, config.workspace, place)
     known = known_keys(config, points)
-    names = [n for n in cells.names if matches(n, known) or not _is_no_key(cells, n)]
+    names = [n for n in cells.names if matches(n, known) or not _is_auxiliary_column(cells, n)]
     keys = keys_of(names, known, f"{place}={settings.table}")
-    cells = cells.without_remarks(_summaries(cells, {n: known.get(key) for n, key in keys.items()}))
+    cells = cells.without_remarks(
+        _summary_rows(cells, {n: known.get(key) for n, key in keys.items()})
+    )
     cells = without_totals(cells, names)
     columns = {}
     n_characters = 0
@@ -85,14 +92,15 @@ def with_table_of_draws(
                 "Save fewer rows",
                 key=place,
             )
-    if both := sorted(columns.keys() & settings.factors.keys()):
+    if duplicates := sorted(columns.keys() & settings.factors.keys()):
         raise ConfigurationError(
-            f"{listed(both)} is both in factors and in {settings.table}. Remove one",
+            f"{listed(duplicates)} is both in factors and in {settings.table}. Remove one",
             key="uncertainty",
         )
     content = json.dumps(columns, separators=(",", ":"))
-    # The warnings of a calibration are stored with its draws, because it may be extended or deleted later.
-    filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
+    # The warnings of a calibration are stored with its draws, because the calibration may be
+    # extended or deleted later.
+    filled = {"content": content, "warnings": [warning.to_json() for warning in warnings]}
     filled["reading"] = reading_of(cells, keys, known, "draw")
     return config.with_settings({"uncertainty": settings.model_dump() | filled})
 
@@ -107,52 +115,52 @@ def keys_set_by_tables(config: ExperimentConfig, workspace: Path) -> list[str]:
     if isinstance(config.design, TableDesign):
         names += _scenario_cells(config.design, config).names
     if config.uncertainty.table is not None:
-        names += _draws(config.uncertainty.table, workspace, "uncertainty.table")[0].names
+        names += _read_draws(config.uncertainty.table, workspace, "uncertainty.table")[0].names
     known = known_keys(config, [{}])
     return [key for name in names for key in matches(name, known)]
 
 
-def _is_no_key(cells: Cells, name: str) -> bool:
+def _is_auxiliary_column(cells: Cells, name: str) -> bool:
     is_empty = name.startswith("Unnamed: ") and not cells.frame[name].any()
     return is_empty or bool(NO_KEYS.fullmatch(name))
 
 
-def _summaries(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
-    """Return the rows that are no draws: they have a word, such as `Mean`, where the others have a number."""
+def _summary_rows(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
+    """Return the rows that are not draws: they have a word such as `Mean` in place of a number."""
     from quorumlab.sim_core.tables.numbers import is_number  # imports pandas
 
-    found = set[int]()
+    row_numbers = set[int]()
     for name in cells.names:
         is_counter = name not in defaults and re.fullmatch(COUNTERS, name, re.IGNORECASE)
         if is_counter and name in cells.numeric:
             is_word = cells.frame[name].map(
                 lambda c: bool(c) and (c[-1] == "%" or not is_number(c))
             )
-            found.update(cells.frame.index[is_word])
+            row_numbers.update(cells.frame.index[is_word])
     for number in cells.restored:
         row = cells.row(number)
         name, cell = next(pair for pair in row.items() if pair[1])
         is_value = name in defaults and name not in cells.numeric and not is_number(cell)
         is_whole_row = all(row[name] for name in defaults)
-        found.update(() if is_value and is_whole_row else [number])
-    return sorted(found)
+        row_numbers.update(() if is_value and is_whole_row else [number])
+    return sorted(row_numbers)
 
 
 def with_state_of_fit(config: ExperimentConfig) -> ExperimentConfig:
-    """Return a stored configuration, with a warning while the calibration of its draws has no fit."""
+    """Update a stored configuration's warning that the calibration behind its draws has no fit."""
     settings = config.uncertainty
     if settings.table is None:
         return config
-    name, fit = _calibration(settings.table, config.workspace)
+    name, fit = _source_calibration(settings.table, config.workspace)
     if fit is None:
         return config
-    kept = [each for each in settings.warnings if each["code"] != NO_FIT]
-    new = [each.to_json() for each in inherited_warnings(fit, name) if each.code == NO_FIT]
+    kept = [warning for warning in settings.warnings if warning["code"] != NO_FIT]
+    new = [warning.to_json() for warning in inherited_warnings(fit, name) if warning.code == NO_FIT]
     return config.with_settings({"uncertainty": settings.model_dump() | {"warnings": kept + new}})
 
 
-def _calibration(table: str, workspace: Path) -> tuple[str, Findings | None]:
-    """Return the name and the findings of the experiment that a table of draws comes from, if any."""
+def _source_calibration(table: str, workspace: Path) -> tuple[str, Findings | None]:
+    """Return the name and findings of the experiment that a table of draws comes from, if any."""
     file = project_folder() / Path(table).expanduser()
     folder = Workspace(workspace.expanduser().absolute())
     owner = file.resolve().parent.name
@@ -161,10 +169,10 @@ def _calibration(table: str, workspace: Path) -> tuple[str, Findings | None]:
     return table, None if file.is_file() else _fit_of(table, folder)
 
 
-def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
+def _read_draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
     """Return the draws of a file or a calibration, and the warnings of the calibration."""
     file = project_folder() / Path(name).expanduser()
-    owner, fit = _calibration(name, workspace)
+    owner, fit = _source_calibration(name, workspace)
     if file.is_file():
         return cells_of_setting(place, file), inherited_warnings(fit, owner) if fit else []
     if fit is None or fit.draws is None:
@@ -173,7 +181,7 @@ def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
             key=place,
         )
     with TemporaryFolder() as temporary:
-        # Read as any table, so that its values get the same types.
+        # Read the draws like any other table, so that the values get the same types.
         file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")
         return cells_of_setting(place, file), inherited_warnings(fit, owner)
@@ -191,7 +199,8 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     """Return the content of a table of scenarios.
 
     Raises:
-        UserError: it cannot be read, a column is no key, or a label is missing or repeated.
+        UserError: the table cannot be read, a column matches no key, or a label is missing or
+            repeated.
     """
     cells = _scenario_cells(design, config)
     known = known_keys(config, [{}])
@@ -199,7 +208,9 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     cells = cells.without_remarks([n for n in cells.restored if _is_footnote(cells, n)])
     label = _label_column(cells, known, design.path)
     names = [
-        n for n in cells.names if n != label and (matches(n, known) or not _is_no_key(cells, n))
+        n
+        for n in cells.names
+        if n != label and (matches(n, known) or not _is_auxiliary_column(cells, n))
     ]
     keys = keys_of(names, known, f"design.path={design.path}")
     cells = without_totals(cells, names)
@@ -208,8 +219,10 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     counts = Counter(labels)
     for row, text in zip(cells.frame.index, labels, strict=False):
         if not text or counts[text] > 1:
-            what = f"the label {shown(text)} of another row" if text else "no label"
-            raise ConfigurationError(f"{design.path}: data row {row} has {what}. Give it its own")
+            problem = f"the label {shown(text)} of another row" if text else "no label"
+            raise ConfigurationError(
+                f"{design.path}: data row {row} has {problem}. Give each row a unique label"
+            )
     reading = reading_of(cells, keys, known, "scenario", label)
     return Scenarios(list(keys.values()), list(zip(*columns, strict=True)), labels, reading)
 
@@ -217,7 +230,12 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
 def with_reading_of_scenarios(
     config: ExperimentConfig, first: ExperimentConfig
 ) -> ExperimentConfig:
-    """Return a configuration that says how its table is read. `first` is that of the first point of a sweep."""
+    """Return the configuration with a description of how its table of scenarios is read.
+
+    Args:
+        config: The base configuration.
+        first: The configuration of the first point of the sweep, whose keys the columns must match.
+    """
     design = config.design
     if not isinstance(design, TableDesign):
         return config
@@ -226,7 +244,7 @@ def with_reading_of_scenarios(
 
 
 def _is_footnote(cells: Cells, number: int) -> bool:
-    """Return whether a last row is a footnote. `table_totals.py` judges rows such as `Total`."""
+    """Return whether a trailing row is a footnote. `table_totals.py` handles rows like `Total`."""
     first, *rest = filter(None, cells.row(number).values())
     return not rest and bool(FOOTNOTE.fullmatch(first))
 
@@ -235,20 +253,22 @@ def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | No
     """Return the column that names the rows.
 
     Raises:
-        ConfigurationError: it could as well set a parameter.
+        ConfigurationError: the column could equally well set a parameter.
     """
     exact = {key for name in cells.names for key in matches(name, known, is_exact=True)}
     filled = [name for name in cells.names if cells.frame[name].any()]
-    free = [name for name in filled if not matches(name, known, is_exact=True)]
-    first = next((n for n in filled if n not in cells.numeric or not _is_no_key(cells, n)), None)
-    named = [name for name in free if name.lower() in LABELS]
-    for name in [*named, *(n for n in free if n == first and n not in cells.numeric)]:
+    unmatched = [name for name in filled if not matches(name, known, is_exact=True)]
+    first = next(
+        (n for n in filled if n not in cells.numeric or not _is_auxiliary_column(cells, n)), None
+    )
+    named = [name for name in unmatched if name.lower() in LABELS]
+    for name in [*named, *(n for n in unmatched if n == first and n not in cells.numeric)]:
         keys = [key for key in matches(name, known) if key not in exact]
         if keys and name in cells.numeric and not isinstance(known[keys[0]], str):
             continue
         if not keys or not isinstance(known[keys[0]], str | None):
             return name
-        if known[keys[0]] not in set(cells.frame[name]):  # with its default, it sets the key
+        if known[keys[0]] not in set(cells.frame[name]):  # a column with the default sets the key
             raise ConfigurationError(
                 f"{path}: column {shown(name)} could set {keys[0]}, or only name the rows. Call it "
                 f"{keys[0].removeprefix('parameters.')} to set it, or label to name them"

@@ -1,8 +1,8 @@
-"""The values of one configuration, from what Hydra has composed.
+"""Turn Hydra's composition into the values of one configuration.
 
-`read_values` returns what the files and overrides say, with old keys translated and the user's own
-variables removed. It starts no model. `load_values` then has the model complete those values, and this
-is the place where a user's project is frozen and the model is tried.
+`read_values` returns the values from the files and overrides, with old keys translated and the
+user's interpolation variables removed. It does not start the model. `load_values` then lets the
+model complete those values. That step freezes the user's project and briefly tests the model.
 """
 
 from __future__ import annotations
@@ -55,24 +55,27 @@ from quorumlab.sim_core.user_models.variables import ENV_SET
 def load_values(
     config_name: str, overrides: Sequence[str]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
-    """Return a configuration as plain values that its model has completed, and the study's points."""
+    """Return a configuration as plain values completed by its model, and the study's points."""
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # for forms
-    note_policies(word for own in study.values() for word in own)
-    # For a user's model, this freezes the project, reads the ledger and tries the model.
+    note_policies(word for point_overrides in study.values() for word in point_overrides)
+    # For a user's model, this freezes the project, reads the ledger and tests the model.
     complete = Preparation.of(load_model(values["model"])).complete
     values = without_offer(values, config_name, overrides, complete)
-    texts = unresolved(config_name, overrides).values
-    _expect_no_pasted_numbers(values, texts, complete)
+    unresolved_values = unresolved(config_name, overrides).values
+    _expect_no_pasted_numbers(values, unresolved_values, complete)
     values = complete(values)
     resolve = partial(composed, config_name, overrides)
-    return values | interpolations_in(values["model"], texts, resolve), study
+    return values | interpolations_in(values["model"], unresolved_values, resolve), study
 
 
 def _expect_no_pasted_numbers(
     values: Values, unresolved_values: Values, complete: Callable[[Values], Values]
 ) -> None:
-    """Refuse `1-${parameters.share}` for a parameter whose default is a number, which would get "1-0.4"."""
+    """Reject a value such as `1-${parameters.share}` for a parameter whose default is a number.
+
+    Interpolation only concatenates strings, so the model would get the string "1-0.4".
+    """
     for key, text in texts_in({"parameters": unresolved_values.get("parameters") or {}}).items():
         value = part_at(values, key)
         if not (isinstance(value, str) and is_arithmetic(value)):
@@ -88,11 +91,11 @@ def _expect_no_pasted_numbers(
 
 
 def note_policies(overrides: Iterable[str]) -> None:
-    """Make the functions that overrides give to `intervention.apply` part of every point's version."""
-    own = [word for word in overrides if key_of(word) == APPLY_KEY]
-    # An override of a part may name several.
-    each = (word for swept in own for (word,) in expand([swept]))
-    note_functions(word.partition("=")[2].strip("'\"") for word in each)
+    """Add the functions that overrides assign to `intervention.apply` to every point's version."""
+    apply_overrides = [word for word in overrides if key_of(word) == APPLY_KEY]
+    # An override in a part of a study may sweep over several functions.
+    expanded = (word for swept in apply_overrides for (word,) in expand([swept]))
+    note_functions(word.partition("=")[2].strip("'\"") for word in expanded)
 
 
 def read_values(
@@ -101,7 +104,7 @@ def read_values(
     """Return the composed values and the study's points, within `initialized`. No model is started.
 
     Raises:
-        ConfigurationError: Hydra cannot compose them, or they are not an experiment's.
+        ConfigurationError: Hydra cannot compose the values, or they do not describe an experiment.
     """
     provide_plugins(overrides)
     with explained(overrides):
@@ -136,7 +139,10 @@ def read_values(
 
 
 def _asks_for_replicates(overrides: Sequence[str]) -> bool:
-    """Return whether the user gives replicates beside seeds. Typed seeds replace those of a file."""
+    """Return whether the user sets the number of replicates in addition to the seeds.
+
+    Seeds in an override take precedence over replicates in a file.
+    """
 
     def is_typed(name: str) -> bool:
         pattern = rf"\+*experiment(\.{name}=|=.*\b{name} *:)"
@@ -147,7 +153,7 @@ def _asks_for_replicates(overrides: Sequence[str]) -> bool:
 
 
 def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequence[str]) -> None:
-    """Remove the user's own top-level keys, which must be the source of an interpolation."""
+    """Remove the user's extra top-level keys. An interpolation must refer to each such key."""
     if "model" not in values:
         raise ConfigurationError(
             f"{config_name}.yaml chooses no model. Start it with the line: defaults: [{BASE}, _self_]"
@@ -166,7 +172,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     known.remove(INTERPOLATIONS)  # users cannot set it
     if values["model"] == "external" and SECTION in values:
         _drop_variable_named_intervention(values, config_name, overrides)
-    # Up to 0.6.0, these were free as names for a user's own variables. They still are, if used so.
+    # Up to 0.6.0, users could give these names to their variables. Such a key is still treated as a
+    # variable if an interpolation refers to it.
     for key in (values.keys() & {OUTCOMES, FIGURES}) - load_model(
         values["model"]
     ).settings.model_fields.keys():
@@ -174,7 +181,7 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             del values[key]
     for key in [key for key in values if key not in known]:
         if key == "hydra" or _is_referred_to(key, overrides):
-            # If `hydra` has variables that this model does not get, `check_variables` says so.
+            # If `hydra` has variables that this model does not get, `check_variables` warns.
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
             raise ConfigurationError(
@@ -198,7 +205,10 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
 
 
 def _is_referred_to(key: str, overrides: Sequence[str], *, is_top: bool = False) -> bool:
-    """Return whether an interpolation names a key. With `is_top`, `${parameters.KEY}` does not count."""
+    """Return whether an interpolation refers to a key.
+
+    With `is_top`, only references to the top-level key count, and `${parameters.KEY}` does not.
+    """
     texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
     before = r"([^}]*[ :,]|\.+)?" if is_top else r"([^}]*[ .:,])?"
     return re.search(rf"\$\{{{before}{re.escape(key)}\b", texts) is not None
@@ -207,13 +217,15 @@ def _is_referred_to(key: str, overrides: Sequence[str], *, is_top: bool = False)
 def _drop_variable_named_intervention(
     values: dict[str, Any], config_name: str, overrides: Sequence[str]
 ) -> None:
-    """Up to 0.5.0, `intervention` was free as a name for a user's own variable. It still is, if used so.
+    """Remove the key `intervention` if the user's files or overrides use it as a variable.
 
-    Such a variable had to be added with `+` or in a file, and something had to refer to it. One with a
-    `step` could as well be an intervention. It counts as a variable only if the model gets its value.
+    Up to 0.5.0, users could give this name to a variable, and that still works. Such a variable had
+    to be added with `+` or in a file, and an interpolation had to refer to it. A variable with the
+    key `step` could equally well be an intervention, so it counts as a variable only if its value
+    is passed to the model.
     """
     texts = texts_in(unresolved(config_name, overrides).values)
-    users = [
+    referring_keys = [
         key
         for key, text in texts.items()
         if not is_within(key, [SECTION])
@@ -221,19 +233,19 @@ def _drop_variable_named_intervention(
     ]
     section = values[SECTION]
     if not (isinstance(section, dict) and "step" in section):
-        if users:
+        if referring_keys:
             del values[SECTION]
         return
     is_added = any(word.startswith(f"+{SECTION}") for word in overrides) or any(
         is_within(key, [SECTION]) for file in files_read() for key in file.values
     )
-    users = [key for key in users if is_within(key, ["parameters", ENV_SET])]
-    if is_added and users:
+    referring_keys = [key for key in referring_keys if is_within(key, ["parameters", ENV_SET])]
+    if is_added and referring_keys:
         del values[SECTION]
         text = (
-            f"{users[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and nothing "
+            f"{referring_keys[0]} refers to `{SECTION}`, so that is taken as a variable of yours, and nothing "
             "changes in mid-run. To end this warning, rename the variable. For an intervention, "
-            f"give {users[0]} its value directly"
+            f"give {referring_keys[0]} its value directly"
         )
         warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
         current_planning_cache().once(text, warn)

@@ -1,4 +1,4 @@
-"""Take `hydra.job.env_set` and `env_copy` from Hydra, and say what they cannot do."""
+"""Read the environment variables in `hydra.job.env_set` and `env_copy`, and check their use."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from quorumlab.sim_core.user_models.variables import (
 
 OF_A_LAUNCHER = re.compile(r"\$\{hydra[:.]job\.(num|id)\}")
 OF_THE_PROCESS = ("hydra", "resources")
-"""The sections that are settled before a model's process starts."""
+"""The sections that must be fixed before a model's process starts."""
 
 
 @contextmanager
 def explained_copying() -> Iterator[None]:
-    """Explain why Hydra cannot copy a variable while it composes in the block.
+    """Explain the error if Hydra cannot copy an environment variable during the block.
 
     Raises:
         ConfigurationError: the variable is not set, or Hydra cannot hold its value.
@@ -44,7 +44,7 @@ def explained_copying() -> Iterator[None]:
         if section != ENV_SET or "${" not in os.environ.get(name, ""):
             raise
         problem = f"Hydra cannot copy {name}, whose value has `${{`. Encode it, such as in Base64"
-        raise ConfigurationError(problem, key=ENV_COPY) from None  # its message quotes the value
+        raise ConfigurationError(problem, key=ENV_COPY) from None  # Hydra's error shows the value
     except KeyError as error:
         if type(error) is not KeyError:  # a subclass is about a key of the configuration
             raise
@@ -69,21 +69,21 @@ def take_variables(job: dict[str, Any]) -> dict[str, Any]:
                 "value, or refer to a parameter",
                 key=f"{ENV_SET}.{name}",
             )
-    own = {"env_set": job["env_set"], "env_copy": copied}
-    return {"hydra": {"job": own}} if any(own.values()) else {}
+    variables = {"env_set": job["env_set"], "env_copy": copied}
+    return {"hydra": {"job": variables}} if any(variables.values()) else {}
 
 
 def decides_the_process(
     key: str, unresolved: Mapping[str, Any], sections: Collection[str] = OF_THE_PROCESS
 ) -> bool:
-    """Return whether a key is a variable, or one from which these sections take a value."""
+    """Return whether a key sets an environment variable, or a value in `sections` depends on it."""
     return overlap([key], [ENV_SET]) or overlap(following(texts_in(unresolved), [key]), sections)
 
 
 def check_variables(
     config: ExperimentConfig, points: Sequence[Point], unresolved: Mapping[str, Any]
 ) -> None:
-    """Warn of variables that will not have the effect that the user expects.
+    """Warn about environment variables that will not have the effect that the user expects.
 
     Raises:
         ConfigurationError: variables or resources are searched for, or drawn.
@@ -91,8 +91,8 @@ def check_variables(
     if isinstance(config, ExternalExperiment):
         _refuse_chosen_later(config, unresolved)
         base = config.model_dump(mode="json", include=set(OF_THE_PROCESS))
-        every = [base | point.settings for point in points] or [base]
-        warning = next(filter(None, map(_about_threads, every)), None)
+        all_settings = [base | point.settings for point in points] or [base]
+        warning = next(filter(None, map(_thread_warning, all_settings)), None)
     elif "hydra" in unresolved:
         warning = (
             f"{ENV_SET} and env_copy have no effect on model={config.model}, which runs in "
@@ -112,8 +112,8 @@ def _refuse_chosen_later(config: ExperimentConfig, unresolved: Mapping[str, Any]
     }
     for place, keys in chosen.items():
         for key in keys:
-            is_own = key.partition(".")[0] in OF_THE_PROCESS
-            if is_own or decides_the_process(key, unresolved, ["hydra"]):
+            is_process_setting = key.partition(".")[0] in OF_THE_PROCESS
+            if is_process_setting or decides_the_process(key, unresolved, ["hydra"]):
                 raise ConfigurationError(
                     f"{key} decides the model's environment or resources, which cannot be searched "
                     "for or drawn. Sweep over it with -m, or give it to the model only as a parameter",
@@ -121,8 +121,8 @@ def _refuse_chosen_later(config: ExperimentConfig, unresolved: Mapping[str, Any]
                 )
 
 
-def _about_threads(settings: Mapping[str, Any]) -> str | None:
-    """Return a warning if a point has asked for threads in vain, or for more than it has CPUs."""
+def _thread_warning(settings: Mapping[str, Any]) -> str | None:
+    """Return a warning if a thread setting has no effect, or exceeds the point's CPUs."""
     cpus = settings["resources"]["cpus"]
     env_set = settings["hydra"]["job"]["env_set"]
     allowed = _threads_in(env_set)
@@ -135,7 +135,8 @@ def _about_threads(settings: Mapping[str, Any]) -> str | None:
     wanted = min(cpus, in_shell)
     if not allowed and wanted > 1:
         return (
-            "runs have one thread whatever the shell says, because sums depend on the number. "
+            "runs have one thread regardless of the shell's variables, because floating-point "
+            "sums depend on the number of threads. "
             f"For {wanted} threads, add {ENV_SET}.{THREAD_COUNTS[0]}={wanted}"
         )
     return None

@@ -1,23 +1,25 @@
 """The flows that a form or a schedule starts in Prefect.
 
-A *deployment* is a flow that is registered with Prefect's server (see `flows/services/register.py`).
-Prefect makes a *form* from the flow's signature and docstring, and may start the flow on a *schedule*.
-Prefect's worker then runs it, in the project's folder. A user who may open a form need not be trusted
-with a shell, so the values of a form are data: they choose no program, and a file only from those that
-the project declares. `flows/config/registered.py` has these rules.
+A *deployment* is a flow that is registered with Prefect's server (see
+`flows/services/register.py`). Prefect makes a *form* from the flow's signature and docstring, and
+may start the flow on a *schedule*. Prefect's worker then runs the flow, in the project's folder. A
+user who may submit a form is not necessarily trusted with a shell, so form values are treated as
+data: they cannot choose a program, and can choose only files that the project declares.
+`flows/config/registered.py` enforces these rules.
 
     sweep.py          the forms `quickstart`, `sweep` and `compare`
-    model_form.py     a form for each model in `conf/model`, with the model's own parameters
+    model_form.py     a form for each model in `conf/model`, with the model's parameters
     prefect_flow.py   the form `experiment`, which takes a whole configuration
-    study.py          a study on a schedule, which is compared with its earlier nights
+    study.py          a scheduled study, whose experiments are compared with earlier ones
     maintenance.py    the schedules `benchmark`, `canary`, `reconcile` and `clean`
 
-For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`. `model_form.py`
-makes the overrides `model=shop parameters.tills=1,2`. `experiment_steps.py` composes them,
-`run_names.py` names the experiment, and its stages run as the tasks of that same flow run.
+For example, a user enters `[1, 2]` for `tills` in the form of `conf/model/shop.yaml`.
+`model_form.py` builds the overrides `model=shop parameters.tills=1,2`. `experiment_steps.py`
+composes them, `run_names.py` names the experiment, and its stages run as the tasks of that same
+flow run.
 
-The entry points are public, and leave out this folder: `quorumlab.flows.sweep.sweep` is the flow
-`sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.
+The entry points are public, and their names omit this package: `quorumlab.flows.sweep.sweep` is the
+flow `sweep` of `sweep.py` here. `MOVED_WHOLE` in `sim_core/compat/modules.py` connects the two.
 """
 
 from typing import TYPE_CHECKING
@@ -25,7 +27,7 @@ from typing import TYPE_CHECKING
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        """Return a name of the module that a release had in the place of this package."""
+        """Look up a name from the module that had this package's path in an earlier release."""
         from quorumlab.sim_core.compat.modules import moved_member
 
         return moved_member(__name__, name)

@@ -1,11 +1,12 @@
-"""What all deployed flows share: from the overrides of a form to a finished experiment.
+"""The steps that all deployed flows share, from a form's overrides to a finished experiment.
 
-A deployed flow is one flow run, and the stages of its experiment are its own tasks. The environment of
-Prefect's worker sets the workspace (`QUORUMLAB_WORKSPACE`) and default overrides (`QUORUMLAB_OVERRIDES`).
+A deployed flow is one flow run, and the stages of its experiment are the tasks of that flow run.
+The environment of Prefect's worker sets the workspace (`QUORUMLAB_WORKSPACE`) and default overrides
+(`QUORUMLAB_OVERRIDES`).
 
 `run_from_form` composes the experiment (`compose_for_worker`), names it after the flow run
-(`named_after`), plans it (`prepare_in_flow`) and runs it (`run_prepared`). A flow that must do something
-in between, such as `study`, calls these steps itself.
+(`named_after`), plans it (`prepare_in_flow`) and runs it (`run_prepared`). A flow that must do
+something in between, such as `study`, calls these steps itself.
 """
 
 from __future__ import annotations
@@ -48,9 +49,10 @@ def tell_flow(text: str) -> None:
 
 @contextmanager
 def deployed() -> Iterator[None]:
-    """Do what every deployed flow does around its work: label the flow run, and send heartbeats.
+    """Label the current flow run with its workspace, and send heartbeats during the block.
 
-    A workspace that does not exist yet has no identity. It is made by the first experiment.
+    Every deployed flow wraps its work in this context manager. If the workspace does not exist yet,
+    it has no identity to use as a label. The first experiment creates the workspace.
     """
     folder = workspace_folder()
     if folder.is_dir():
@@ -61,7 +63,7 @@ def deployed() -> Iterator[None]:
 
 @waiting_for_other_hosts(tell_flow)
 def run_from_form(overrides: list[str]) -> str:
-    """Run an experiment as the work of the current flow run, and return its name.
+    """Compose and run an experiment within the current flow run, and return its name.
 
     Raises:
         UserError: the configuration cannot be used, or exceeds the limits.
@@ -71,28 +73,28 @@ def run_from_form(overrides: list[str]) -> str:
 
 
 def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
-    """Return a study with the workspace and overrides of Prefect's worker, on Ray by default.
+    """Compose a study with the workspace and overrides of Prefect's worker, on Ray by default.
 
     Raises:
         UserError: the configuration cannot be used.
     """
     folder = workspace_folder()
     prepare_environment(folder)
-    # The workspace comes last, so that no form and no study can choose another.
-    everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
-    config, points = compose_study(everything, multirun=True)
+    # The workspace comes last, so that no form and no study can choose a different workspace.
+    all_overrides = [*worker_overrides(), *overrides, f"workspace={folder}"]
+    config, points = compose_study(all_overrides, multirun=True)
     return config.model_copy(update={"executor": preferring_ray(config.executor)}), points
 
 
 def run_composed(config: ExperimentConfig, points: list[Point], run_name: str | None = None) -> str:
-    """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
+    """Like `run_from_form`, for an experiment that `compose_for_worker` has composed."""
     with named_after(run_name, config) as named:
         return run_prepared(prepare_in_flow(named, points))
 
 
 @contextmanager
 def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[ExperimentConfig]:
-    """Yield a configuration whose experiment is named after its flow run, unless it has a name."""
+    """Yield the configuration, naming an unnamed experiment after its flow run."""
     if run_name is None or config.experiment.name is not None:
         yield config
     elif (earlier := experiment_of_earlier_try()) is not None:
@@ -102,22 +104,23 @@ def named_after(run_name: str | None, config: ExperimentConfig) -> Iterator[Expe
     else:
         with free_name(config.workspace, run_name) as name:
             if name != run_name:
-                tell_flow(f"There is an experiment {run_name} already, so this one is {name}")
+                tell_flow(f"An experiment {run_name} already exists, so this one is named {name}")
             yield with_name(config, name)
 
 
 def prepare_in_flow(
     config: ExperimentConfig, points: list[Point], naming: Naming = name_apart
 ) -> NamedPlan:
-    """Plan and name an experiment, also while a job on another host has the ledger."""
+    """Plan and name an experiment, even while a job on another host holds the ledger."""
     with accepting_snapshot():
         return prepare(config, points, naming=naming)
 
 
 def run_prepared(named: NamedPlan) -> str:
-    """Run an experiment as the work of the current flow run, and return its name.
+    """Run a planned experiment within the current flow run, and return its name.
 
-    With `executor=slurm`, a job runs it while this flow waits, and the flow then reports its results.
+    With `executor=slurm`, a job runs the experiment while this flow waits. The flow then reports
+    the results.
     """
     config = named.config
     plan = named.plan
@@ -135,7 +138,7 @@ def run_prepared(named: NamedPlan) -> str:
 
 
 class _FormListener(ProgressListener):
-    """Logs what a command would show only in its terminal."""
+    """Logs the information that a command would show only in the terminal."""
 
     def __init__(self) -> None:
         self._log = get_run_logger()
@@ -153,11 +156,15 @@ class _FormListener(ProgressListener):
 
 
 def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
-    """Run a command and show its output in the log, as the answer, and under the key `name`.
+    """Run a command, and show its output in the flow run's log and on the flow run's page.
+
+    Args:
+        name: The name of the command. The output is also stored as an artifact with this key.
+        work: Runs the command, printing to the given console.
 
     Raises:
-        RunFailed: the work returns False.
-        QuorumlabError: as the command does.
+        RunFailed: `work` returns False.
+        QuorumlabError: the command raises it.
     """
     prepare_environment(workspace_folder())
     output = StringIO()

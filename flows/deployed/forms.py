@@ -1,7 +1,8 @@
 """The form of each model in `conf/model`, as the entry point `quorumlab.flows.forms.NAME`.
 
-Prefect finds a flow by a module and a name in it. The models belong to the user's project, so each flow
-is made when its name is asked for. This module has no other public names, which would hide a model's.
+Prefect finds a flow by its module and attribute name. The models belong to the user's project, so
+each flow is created when its attribute is looked up. This module has no other public names, because
+they would shadow a model of the same name.
 """
 
 

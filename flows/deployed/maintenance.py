@@ -1,7 +1,8 @@
 """The flows that run on a schedule: `benchmark`, `canary`, `reconcile` and `clean`.
 
-Their times are in `prefect.yaml`. The docstring of each flow is shown in its form. Those that need the
-ledger do nothing while another host, such as that of a SLURM job, has the workspace.
+Their schedules are in `prefect.yaml`. The docstring of each flow is shown in its form. Flows that
+need the ledger do nothing while another host, such as the node of a SLURM job, is using the
+workspace.
 """
 
 from __future__ import annotations
@@ -64,11 +65,11 @@ def benchmark(
         cases = benchmarks.choose_cases(
             cases_of_suite(suite) if suite else SCHEDULED_NAMES, None, None
         )
-        before = benchmarks.newest_report(folder, cases)
+        baseline_file = benchmarks.newest_report(folder, cases)
         if baseline:
-            before = (folder / benchmarks.FOLDER / baseline).with_suffix(".json")
+            baseline_file = (folder / benchmarks.FOLDER / baseline).with_suffix(".json")
         return not benchmarks.benchmark(
-            cases, folder, console, repeat=repeat, baseline=before, threshold=threshold
+            cases, folder, console, repeat=repeat, baseline=baseline_file, threshold=threshold
         )
 
     with deployed():
@@ -82,7 +83,7 @@ def canary() -> None:
     The first run with each model version records the expected results.
     """
     with deployed():
-        if _is_left_to_a_job():
+        if _is_used_by_other_host():
             return
         name = run_composed(*compose_for_worker(list(CANARY)))
         folder = workspace_folder()
@@ -119,13 +120,13 @@ def clean(*, dry_run: bool = True) -> None:
 
 
 def _has_experiments() -> bool:
-    found = Workspace(workspace_folder()).has_ledger
-    if not found:
+    has_ledger = Workspace(workspace_folder()).has_ledger
+    if not has_ledger:
         get_run_logger().info("nothing to do: no experiment has been run in this workspace yet")
-    return found and not _is_left_to_a_job()
+    return has_ledger and not _is_used_by_other_host()
 
 
-def _is_left_to_a_job() -> bool:
+def _is_used_by_other_host() -> bool:
     is_taken = mark_of_other_host(workspace_folder()) is not None
     if is_taken:
         get_run_logger().info("skipped: another host is using the workspace")

@@ -1,20 +1,21 @@
-"""Make a flow whose form has the parameters of a registered model, with their types and defaults.
+"""Create a flow whose form has the parameters of a registered model, with types and defaults.
 
 Prefect builds a form from a function's signature and docstring. A user's model is known only at run
-time, so `model_form` gives a generic function both. For `def shop(tills=2, wage=12.5)`, Prefect sees
+time, so `model_form` attaches a signature and a docstring to a generic function. For
+`def shop(tills=2, wage=12.5)`, Prefect sees
 
     def form(*, tills: int | list[int] = 2, wage: float | list[float] = 12.5, replicates=..., ...)
 
-1. `_fields` makes a `FormField` for each parameter, for each value of an intervention, and for a few
-   general settings. A name that Python or Prefect does not allow gets a prefix.
+1. `_fields` makes a `FormField` for each parameter, for each value of an intervention, and for a
+   few general settings. A name that Python or Prefect does not allow gets a prefix.
 2. `_parameter_field` chooses the field's type. Most fields take one value, or a list to sweep.
 3. When the flow runs, `_overrides` turns the values that differ from their defaults into overrides.
 
-A form is trusted less than the command line, because its user need not have the right to run programs
-or read files on the host of Prefect's worker. `flows/config/registered.py` has the rules, and checks
-the values again. A free text could be a path, or become source in a template. So the field of a text
-takes only a plain word, or one of the `choices` in the model's file. If a template uses the value, it
-takes only the choices.
+A form is trusted less than the command line, because its user need not have the right to run
+programs or read files on the host of Prefect's worker. `flows/config/registered.py` defines the
+rules, and checks the values again. An arbitrary string could be a path, or become source code in a
+template. A string field therefore accepts only a plain word, or one of the `choices` in the model's
+file. If a template uses the value, the field accepts only the choices.
 """
 
 from __future__ import annotations
@@ -69,8 +70,8 @@ Metrics = Annotated[
     list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
 ]
 METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
-NAME_HELP = "An experiment to repeat or extend. If empty, the Run Name names a new one."
-SEEDS_HELP = "Seeds that the model gets as they are. Their number sets the replicates."
+NAME_HELP = "An experiment to repeat or extend. If empty, a new one is named after the Run Name."
+SEEDS_HELP = "Seeds that are passed to the model unchanged, one per replicate."
 DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
 
 
@@ -90,46 +91,46 @@ def model_form(model: str) -> Flow[..., None]:
         ConfigurationError: there is no such model, or it cannot be loaded.
     """
     expect_known("model", [model], registered_models(), "conf/model")
-    found = registration([*worker_overrides(), f"model={model}"])
-    fields = _fields(found)
+    registered = registration([*worker_overrides(), f"model={model}"])
+    fields = _fields(registered)
 
     def form(**given: Any) -> None:
         with deployed():
-            run_from_form([f"model={model}", *_overrides(found, fields, given)])
+            run_from_form([f"model={model}", *_overrides(registered, fields, given)])
 
     parameters = [
         inspect.Parameter(
-            name, inspect.Parameter.KEYWORD_ONLY, default=each.default, annotation=each.annotation
+            name, inspect.Parameter.KEYWORD_ONLY, default=field.default, annotation=field.annotation
         )
-        for name, each in fields.items()
+        for name, field in fields.items()
     ]
     form.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]
-    form.__annotations__ = {name: each.annotation for name, each in fields.items()}
+    form.__annotations__ = {name: field.annotation for name, field in fields.items()}
     summary = f"Run {model}. Give a field a list to compare its values."
-    helps = [f"    {name}: {each.help}" for name, each in fields.items() if each.help]
-    form.__doc__ = "\n".join([summary, "", "Args:", *helps])
+    help_lines = [f"    {name}: {field.help}" for name, field in fields.items() if field.help]
+    form.__doc__ = "\n".join([summary, "", "Args:", *help_lines])
     return flow(name="model", description=summary, persist_result=False)(form)
 
 
 def _fields(model: Registration) -> dict[str, FormField]:
-    """Return the fields by name: the model's parameters, its intervention, then the size of the experiment."""
+    """Return the fields by name: the model's parameters, its intervention, general settings."""
     fields: dict[str, FormField] = {}
-    for key, default in _flat(model.parameters, model.choices):
+    for key, default in _flatten(model.parameters, model.choices):
         name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
         while name in RESERVED or name in fields or not name.isidentifier():
             name = f"parameter_{name}"
-        own = model.descriptions.get(key, "")
-        text = as_sentence(for_markdown(own)) if own else ""
+        description = model.descriptions.get(key, "")
+        text = as_sentence(for_markdown(description)) if description else ""
         if name != key:
             text += f" Sets {key}."
         fields[name] = _parameter_field(model, key, default, text.strip())
-    change = model.of_intervention()
-    for key, default in _flat(change.parameters, change.choices):
+    intervention = model.of_intervention()
+    for key, default in _flatten(intervention.parameters, intervention.choices):
         name = f"intervention_{as_name(key).replace('-', '_').replace('.', '_')}"
         while name in fields:
             name = f"experiment_{name}"
-        text = change.descriptions.get(key, f"Sets intervention.{key}.")
-        fields[name] = _parameter_field(change, key, default, text)
+        text = intervention.descriptions.get(key, f"Sets intervention.{key}.")
+        fields[name] = _parameter_field(intervention, key, default, text)
     section = model.config.experiment
     steps = model.config.simulation.steps
     general = [
@@ -147,8 +148,8 @@ def _fields(model: Registration) -> dict[str, FormField]:
         ]
         general.append(FormField(TABLES, tables, model.config.uncertainty.table or "", DRAWS_HELP))
     if steps > 1:
-        longest = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
-        general.insert(0, FormField("simulation.steps", longest, steps, "Length of each run."))
+        steps_type = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
+        general.insert(0, FormField("simulation.steps", steps_type, steps, "Length of each run."))
     for field in general:
         name = "draws" if field.key == TABLES else field.key.partition(".")[2]
         while name in fields:
@@ -157,27 +158,27 @@ def _fields(model: Registration) -> dict[str, FormField]:
     return fields
 
 
-def _flat(
-    parameters: Mapping[str, Any], whole: Container[str], prefix: str = ""
+def _flatten(
+    parameters: Mapping[str, Any], keys_kept_whole: Container[str], prefix: str = ""
 ) -> Iterator[tuple[str, Any]]:
     """Yield the dotted keys and defaults that an override can set and JSON can hold."""
     for name, default in parameters.items():
         key = f"{prefix}{name}"
         if not name.replace("-", "_").isidentifier():
             continue
-        if isinstance(default, dict) and key not in whole:
-            yield from _flat(default, whole, f"{key}.")
+        if isinstance(default, dict) and key not in keys_kept_whole:
+            yield from _flatten(default, keys_kept_whole, f"{key}.")
         else:
             is_finite = all(math.isfinite(v) for _, v in leaves(default) if isinstance(v, float))
-            yield key, default if is_finite else None  # an empty field leaves the default
+            yield key, default if is_finite else None  # an empty field keeps the default
 
 
 def _parameter_field(model: Registration, key: str, default: Any, text: str) -> FormField:
     """Return a field that takes one value, or a list of values to sweep."""
     choices = model.choices.get(key, ())
     literal: Any = Literal
-    one: Any = int | float | bool | Word
-    if any(isinstance(each, list | dict) for each in (default, *choices)):
+    value_type: Any = int | float | bool | Word
+    if any(isinstance(value, list | dict) for value in (default, *choices)):
         text = f"{text} Each item is one whole value.".strip()
         return FormField(
             f"{model.prefix}{key}",
@@ -187,16 +188,16 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
         )
     is_in_template = key.partition(".")[0] in model.in_templates
     if choices or (isinstance(default, str) and (is_in_template or not is_word(default))):
-        one = literal[tuple(each for each in (default, *choices) if each is not None)]
+        value_type = literal[tuple(value for value in (default, *choices) if value is not None)]
         if {*choices} <= {default}:
             text = f"{text} To offer other values, list them under choices.{model.prefix.removeprefix('parameters.')}{key} in the model's file.".strip()
-            return FormField(f"{model.prefix}{key}", one, default, text)
+            return FormField(f"{model.prefix}{key}", value_type, default, text)
     else:
         kind = type(default).__name__
         if default is None or (kind == "int" and model.types.get(key) == "float"):
             kind = model.types.get(key, kind)
-        one = int | float | bool if is_in_template else TYPES.get(kind, one)
-    annotation = one | Annotated[list[one], MANY]
+        value_type = int | float | bool if is_in_template else TYPES.get(kind, value_type)
+    annotation = value_type | Annotated[list[value_type], MANY]
     if key in model.needed:
         return FormField(f"{model.prefix}{key}", annotation, inspect.Parameter.empty, text)
     return FormField(
@@ -216,6 +217,6 @@ def _overrides(
             continue
         values = value if isinstance(value, list) else [value]
         if field.key.partition(".")[0] in OF_VALUES:
-            for each in values:
-                model.check_key(field.key, each)
+            for item in values:
+                model.check_key(field.key, item)
         yield f"{field.key}={','.join(map(override_value, values))}"

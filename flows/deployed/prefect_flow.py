@@ -1,6 +1,6 @@
 """The deployed flow `experiment`, whose form takes a whole configuration.
 
-Commands do not use this flow, because its form takes long to build. They use `flows/flow_run.py`.
+Commands do not use this flow, because its form is slow to build. Commands use `flows/flow_run.py`.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class NetworkForm:
 
     @staticmethod
     def __get_pydantic_json_schema__(_: Any, handler: GetJsonSchemaHandler) -> dict[str, Any]:
-        """Return the schema of an experiment with networks."""
+        """Return the JSON schema of an experiment with the built-in network model."""
         return handler(load_model("network").experiment.__pydantic_core_schema__)
 
 
@@ -75,12 +75,12 @@ def experiment(
         execute: Whether to execute runs.
 
     Raises:
-        ConfigurationError: a deployed flow would write to another workspace than its worker's, or execute a
+        ConfigurationError: a deployed flow would write outside its worker's workspace, or execute a
             program that is not registered.
-        QuorumlabError: as `run_experiment`.
+        QuorumlabError: see `run_experiment`.
     """
     with deployed(), waiting_for_other_hosts(tell_flow):
-        config = _checked(config, points)
+        config = _checked_config(config, points)
         if not execute:
             name = config.experiment.name
             if name is None:
@@ -89,21 +89,21 @@ def experiment(
             run_in_flow(FlowWork(name, config, points, ProgressListener()))
             return
         run_name = given_name()
-        if run_name == config.experiment.title:  # this flow has named its run
+        if run_name == config.experiment.title:  # set by `_flow_run_name`, not by the user
             run_name = None
         run_composed(config, points, run_name)
 
 
-def _checked(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
-    """Return a configuration as Prefect's worker may run it, if it comes from a form."""
+def _checked_config(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
+    """If the configuration comes from a form, check it and adapt it for Prefect's worker."""
     context = FlowRunContext.get()
     if context and context.flow_run and context.flow_run.deployment_id:
-        asked = config.workspace.expanduser().absolute()
-        own = workspace_folder()
-        if asked != own:
+        requested = config.workspace.expanduser().absolute()
+        worker_workspace = workspace_folder()
+        if requested != worker_workspace:
             raise ConfigurationError(
-                f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "
-                f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
+                f"workspace={shortened(str(requested), 200)}: a deployed flow uses the workspace of its worker, "
+                f"{worker_workspace}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
             )
         refuse_untrusted(config, points)
         for key in ("sbatch", "array_sbatch"):  # such options can write files and start programs

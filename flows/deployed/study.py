@@ -1,4 +1,4 @@
-"""The flow `study`: run a study as a dated experiment, and compare it with its earlier nights."""
+"""The flow `study`: run a study as a dated experiment, and compare it with earlier ones."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _flow_run_name() -> str:
 
 @flow(name="study", flow_run_name=_flow_run_name, persist_result=False)
 def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
-    """Run a study, and compare its results with those of its earlier nights.
+    """Run a study, and compare its results with those of its earlier scheduled experiments.
 
     If the model's code has changed, both versions are also timed, and a slowdown is reported.
 
@@ -84,10 +84,13 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
 
 
 def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
-    """Return the verdict; None for a search or a calibration, whose runs follow from results."""
+    """Run one experiment of a scheduled study, and return the verdict of the comparison.
 
-    def compose(more: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
-        return compose_for_worker([f"+study={quoted(study)}", *more])
+    Return None for a search or a calibration, because their runs depend on their results.
+    """
+
+    def compose(extra_overrides: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
+        return compose_for_worker([f"+study={quoted(study)}", *extra_overrides])
 
     config, points = compose(())
     run_name = None if flow_run.name == study else given_name()
@@ -105,13 +108,13 @@ def _run_night(study: str, alerts: Alerts, *, accept: bool) -> Night | None:
     _announce(night, config)
     if night.status == Status.WORSE:
         alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
-    if config.executor.submits_job:  # a login host is no place for a benchmark
+    if config.executor.submits_job:  # do not run benchmarks on a login node
         return night
     timed = with_speed(night, config, points, compose, tell_flow)
     if timed != night:
         workspace = Workspace(config.workspace)
-        now = read_night(workspace, night.name) or night  # it may have been accepted meanwhile
-        timed = timed.model_copy(update={"status": now.status, "decided_at": now.decided_at})
+        stored = read_night(workspace, night.name) or night  # it may have been accepted meanwhile
+        timed = timed.model_copy(update={"status": stored.status, "decided_at": stored.decided_at})
         write_night(workspace, timed)
         _announce(timed, config)
     return timed
@@ -138,7 +141,7 @@ def _dated_name(run_name: str | None, config: ExperimentConfig, plan: Plan) -> s
 
 
 def check_deployment_parameters(parameters: dict[str, Any]) -> None:
-    """Plan a deployment's study when it is registered, so that a mistake does not wait for the night.
+    """Plan a deployment's study at registration, to find mistakes before it is first due.
 
     Raises:
         UserError: the study cannot be run.

@@ -1,8 +1,8 @@
 """Flows that you start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
 
-Prefect makes a form from a flow's signature and docstring, and validates the values again before the flow
-runs. The values become Hydra's overrides, so there is no free text: names have a pattern, choices are
-listed, and numbers have bounds.
+Prefect makes a form from a flow's signature and docstring, and validates the values again before
+the flow runs. The values become Hydra's overrides, so no field accepts arbitrary strings: names
+have a pattern, choices are listed, and numbers have bounds.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ class ChoiceOf(NamedTuple):
     group: str
 
     def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
-        """Return a schema that lists them."""
-        # A form must not run arbitrary programs, and `external` takes any.
+        """Return a schema that lists the group's choices."""
+        # A form must not run arbitrary programs, and `external` accepts any program.
         choices = set(choices_of(self.group)) - {"external"}
         return core_schema.literal_schema(sorted(choices))
 
@@ -110,7 +110,7 @@ def sweep(
     Empty fields take their values from the study, the profile or the defaults.
 
     Args:
-        name: An experiment to repeat or extend. If empty, the Run Name names a new one.
+        name: An experiment to repeat or extend. If empty, a new one is named after the Run Name.
         study: Preset experiment. Its points are combined with the lists below.
         profile: Resource preset for your machine.
         model: Model to simulate: the built-in network, or one registered in conf/model.
@@ -126,8 +126,8 @@ def sweep(
         replicates: Runs per point, from 1 to 1,000.
         seed: Random seed of the experiment, 0 or greater.
         executor: Backend that executes the runs.
-        shares_of_liars: The adversary shares, as programs of the first release pass them.
-        seeds: Seeds that a registered model gets as they are, one per replicate.
+        shares_of_liars: Old name of adversary_shares, kept for programs that still use it.
+        seeds: Seeds that are passed to a registered model unchanged, one per replicate.
     """
     lists: dict[str, Sequence[object]] = {
         "detector": detectors,
@@ -138,7 +138,7 @@ def sweep(
         "adversary.share": [*adversary_shares, *shares_of_liars],
         "simulation.nodes": nodes,
     }
-    single: dict[str, object] = {
+    single_values: dict[str, object] = {
         "+study": study,
         "model": model,
         "profile": profile,
@@ -149,7 +149,7 @@ def sweep(
         "experiment.seeds": override_value(seeds) if seeds else None,
         "simulation.steps": steps,
     }
-    overrides = [f"{key}={value}" for key, value in single.items() if value is not None]
+    overrides = [f"{key}={value}" for key, value in single_values.items() if value is not None]
     with deployed():
         if parameters:
             chosen = registration([*worker_overrides(), *overrides])
@@ -177,7 +177,8 @@ def compare(
         experiments: Up to ten experiment names.
         baseline: Point to compare with (EXPERIMENT/POINT for several experiments). By default the
             configured baseline, or the first point.
-        against: An earlier experiment. Each point is then compared with the same point of that one.
+        against: An earlier experiment. Each point is then compared with the same point of the
+            earlier experiment.
     """
 
     def work(console: Console) -> None:
