@@ -1,19 +1,19 @@
-"""The ZIP file of an archive: its layout, its checksums, and what it may not contain.
+"""The ZIP file of an archive: its layout, its checksums, and the entries that are forbidden.
 
-    archive.json             the format, the experiments, and what the runs lack
+    archive.json             the format, the experiments, and the missing files
     SHA256SUMS               the checksum of every other file
     README.md, ro-crate-metadata.json, requirements.txt
     project/                 the model and its data; it becomes the reviewer's folder
     project/workspace/       ledger.db, experiments/, versions/ and run_files/
 
-An archive comes from a stranger, so `checked` reads all of it before `unpack` writes anything. It
-refuses an archive that is too large or of a later format, that has a link, a name that leaves the
-folder or a name twice, or whose files do not match their checksums. `is_allowed` also refuses `.git` in
-any folder, and `project/.venv`, where the reviewer's environment is built. Git and Python execute what
-they find there.
+An archive is untrusted input, so `checked` reads all of it before `unpack` writes anything.
+`checked` refuses an archive that is too large, has a newer format, or has files that do not match
+their checksums. It also refuses symlinks, duplicate names, and paths that lead out of the folder.
+In addition, `is_allowed` refuses `.git` in any folder, and `project/.venv`, where the reviewer's
+environment is built, because Git and Python execute files from those folders.
 
-The checksums show damage. They do not show who made the archive, since a person who changes a file
-can change its checksum too.
+The checksums detect damage. They do not prove who made the archive, since a person who changes a
+file can change its checksum too.
 """
 
 from __future__ import annotations
@@ -38,7 +38,10 @@ from quorumlab.sim_core.system.folders.temporary import HIDDEN, TemporaryFolder
 from quorumlab.sim_core.text.messages import shown
 
 FORMAT = 1
-"""A change that an earlier release would misread needs a new number. Every earlier one stays readable."""
+"""The version of the archive format.
+
+Increase it for any change that an earlier release would misread. All earlier formats stay readable.
+"""
 MANIFEST = "archive.json"
 CHECKSUMS = "SHA256SUMS"
 CRATE = "ro-crate-metadata.json"
@@ -48,7 +51,10 @@ PROJECT = "project"
 WORKSPACE = "workspace"
 IN_WORKSPACE = ("ledger.db", "experiments", "versions", "run_files")
 UNPACKED = Path(WORKSPACE, "archive")
-"""Where the files beside the project go. In the project, they would count as inputs of its model."""
+"""The folder into which the archive's top-level files are unpacked.
+
+Inside the project, these files would count as inputs of the model.
+"""
 MAX_MEGABYTES = 2_000
 MAX_ENTRIES = 200_000
 MAX_LIST_BYTES = 64 * 2**20
@@ -62,17 +68,17 @@ class Manifest(BaseModel, frozen=True):
     created: str
     experiments: list[Name] = Field(min_length=1)
     python: str | None = Field(None, pattern=r"^\d\.\d{1,2}$")
-    """The version that a user's model ran in."""
+    """The Python version in which the user's model ran."""
     left_out: dict[str, str] = {}
     """The files that runs need and the archive lacks, each with the reason.
 
-    These names are published, unlike those in `ProjectFiles.left_out`. In the archives of earlier
-    releases, the list also has files that no run needs.
+    These names are published, unlike those in `ProjectFiles.left_out`. In archives made by earlier
+    releases, the list also includes files that no run needs.
     """
 
 
 def is_allowed(name: str) -> bool:
-    """Return whether an archive may have a file of this name.
+    """Return whether an archive may contain a file with this name.
 
     >>> [is_allowed(name) for name in ("project/a.py", "project/../a.py", "project/.git/config")]
     [True, False, False]
@@ -90,9 +96,9 @@ def is_allowed(name: str) -> bool:
 
 
 def files_in(folder: Path) -> dict[str, Path]:
-    """Return the files below a folder that belong into an archive, by name."""
-    found = {path.relative_to(folder).as_posix(): path for path in sorted(folder.rglob("*"))}
-    return {name: path for name, path in found.items() if path.is_file() and is_allowed(name)}
+    """Return the files below a folder that belong in an archive, by relative path."""
+    paths = {path.relative_to(folder).as_posix(): path for path in sorted(folder.rglob("*"))}
+    return {name: path for name, path in paths.items() if path.is_file() and is_allowed(name)}
 
 
 def pack(folder: Path, target: Path) -> None:
@@ -102,13 +108,13 @@ def pack(folder: Path, target: Path) -> None:
     try:
         target.parent.mkdir(parents=True, exist_ok=True)
         with TemporaryFolder(target.parent, HIDDEN) as temporary:
-            new = temporary / "unfinished"
+            unfinished = temporary / "unfinished"
             with zipfile.ZipFile(
-                new, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False
+                unfinished, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False
             ) as archive:
                 for name, path in files_in(folder).items():
                     archive.write(path, name)
-            new.replace(target)
+            unfinished.replace(target)
     except OSError as error:
         raise FileWriteError(place=target, reason=error.strerror or error) from error
 
@@ -117,22 +123,23 @@ def pack(folder: Path, target: Path) -> None:
 def checked(
     file: Path, max_megabytes: int = MAX_MEGABYTES
 ) -> Iterator[tuple[zipfile.ZipFile, Manifest]]:
-    """Open an archive whose names, sizes and checksums are in order. Nothing is written.
+    """Open an archive and validate its names, sizes and checksums. Nothing is written.
 
     Raises:
-        DataError: it is damaged, too large, of a later release, or would write elsewhere.
+        DataError: the archive is damaged, is too large, has a newer format, or would write outside
+            the target folder.
     """
     try:
         archive = zipfile.ZipFile(file)
     except (OSError, zipfile.BadZipFile, NotImplementedError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or "it is no ZIP file, or it is cut off"
+        reason = getattr(error, "strerror", None) or "it is not a ZIP file, or it is truncated"
         raise DataError(
             f"{file} cannot be read: {reason}. Check the path, or fetch it again"
         ) from error
     with archive:
         try:
             _check_entries(archive, max_megabytes)
-            manifest = _manifest(archive)
+            manifest = _read_manifest(archive)
             _check_sums(archive)
         except (
             zipfile.BadZipFile,
@@ -171,7 +178,7 @@ def _check_entries(archive: zipfile.ZipFile, max_megabytes: int) -> None:
         raise ValueError("its list of files is too long")
 
 
-def _manifest(archive: zipfile.ZipFile) -> Manifest:
+def _read_manifest(archive: zipfile.ZipFile) -> Manifest:
     content = archive.read(MANIFEST)
     version = re.search(rb'"format":\s*(\d{1,9})', content)
     if version and int(version[1]) > FORMAT:
@@ -181,39 +188,39 @@ def _manifest(archive: zipfile.ZipFile) -> Manifest:
     try:
         return Manifest.model_validate_json(content)
     except ValidationError as error:
-        raise ValueError(f"{MANIFEST} is not as quorumlab writes it") from error
+        raise ValueError(f"{MANIFEST} does not have the expected format") from error
 
 
 def _check_sums(archive: zipfile.ZipFile) -> None:
-    places: dict[str, zipfile.ZipInfo] = {}
+    entries: dict[str, zipfile.ZipInfo] = {}
     for entry in _entries(archive):
-        is_plain = stat.S_IFMT(entry.external_attr >> 16) in (0, stat.S_IFREG)
-        if not is_allowed(entry.orig_filename) or not is_plain:
+        is_regular_file = stat.S_IFMT(entry.external_attr >> 16) in (0, stat.S_IFREG)
+        if not is_allowed(entry.orig_filename) or not is_regular_file:
             raise DataError(
                 f"its entry {shown(entry.orig_filename)} is a link, leaves the folder, or does not "
-                "belong into an archive. Do not use it"
+                "belong in an archive. Do not use it"
             )
-        if places.setdefault(unicodedata.normalize("NFC", entry.filename), entry) is not entry:
+        if entries.setdefault(unicodedata.normalize("NFC", entry.filename), entry) is not entry:
             raise ValueError(f"it has {shown(entry.filename)} twice")
-    folders = {str(parent) for name in places for parent in PurePosixPath(name).parents}
-    if both := folders & places.keys():
-        raise ValueError(f"{shown(min(both))} is both a file and a folder")
+    folders = {str(parent) for name in entries for parent in PurePosixPath(name).parents}
+    if conflicts := folders & entries.keys():
+        raise ValueError(f"{shown(min(conflicts))} is both a file and a folder")
     lines = archive.read(CHECKSUMS).decode().splitlines()
     sums = {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
     needed = {*sums, CHECKSUMS, f"{PROJECT}/{WORKSPACE}/ledger.db"}
-    if missing := needed - {entry.filename for entry in places.values()}:
+    if missing := needed - {entry.filename for entry in entries.values()}:
         raise ValueError(f"{shown(min(missing))} is missing")
-    for entry in (entry for entry in places.values() if entry.filename != CHECKSUMS):
+    for entry in (entry for entry in entries.values() if entry.filename != CHECKSUMS):
         digest = hashlib.sha256()
-        with archive.open(entry) as content:  # it ends at the size that the entry declares
-            while part := content.read(2**20):
-                digest.update(part)
+        with archive.open(entry) as content:  # reading stops at the entry's declared size
+            while chunk := content.read(2**20):
+                digest.update(chunk)
         if digest.hexdigest() != sums.get(entry.filename):
             raise ValueError(f"{shown(entry.filename)} does not match its checksum")
 
 
 def changed_in(archive: zipfile.ZipFile, folder: Path) -> list[str]:
-    """Return the files of an unpacked archive that are not as in the archive, except for its ledger."""
+    """Return the unpacked project files that differ from the archive, ignoring the ledger."""
     sums = (line.partition("  ") for line in archive.read(CHECKSUMS).decode().splitlines())
     return [
         name
@@ -224,10 +231,10 @@ def changed_in(archive: zipfile.ZipFile, folder: Path) -> list[str]:
 
 
 def unpack(archive: zipfile.ZipFile, folder: Path) -> None:
-    """Write a `checked` archive into an empty folder."""
+    """Extract an archive that was opened with `checked` into an empty folder."""
     for entry in _entries(archive):
-        top, _, below = entry.filename.partition("/")
-        path = folder / below if below else folder / UNPACKED / top
+        top, _, rest = entry.filename.partition("/")
+        path = folder / rest if rest else folder / UNPACKED / top
         path.parent.mkdir(parents=True, exist_ok=True)
         with archive.open(entry) as content, path.open("xb") as file:
             shutil.copyfileobj(content, file)

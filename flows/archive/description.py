@@ -1,4 +1,4 @@
-"""What an archive says about itself: a README for people, and RO-Crate metadata for repositories."""
+"""Write an archive's README for people, and its RO-Crate metadata for repositories."""
 
 from __future__ import annotations
 
@@ -47,14 +47,21 @@ Study = Sequence[tuple[Origin, Outcome]]
 
 
 def describe(folder: Path, name: str, manifest: Manifest, study: Study) -> None:
-    """Write the manifest, the README and the metadata of an archive into its folder."""
+    """Write the manifest, the README and the metadata of an archive into its folder.
+
+    Args:
+        folder: the folder in which the archive is assembled.
+        name: the file name of the archive. Its stem becomes the title.
+        manifest: the content of `archive.json`.
+        study: the origin and the outcome of each archived experiment.
+    """
     (folder / MANIFEST).write_text(manifest.model_dump_json(indent=2), "utf-8")
-    (folder / README).write_text(_readme(folder, name, manifest, study), "utf-8")
-    crate = _crate(files_in(folder), Path(name).stem, manifest, study)
+    (folder / README).write_text(_render_readme(folder, name, manifest, study), "utf-8")
+    crate = _build_crate(files_in(folder), Path(name).stem, manifest, study)
     (folder / CRATE).write_text(json.dumps(crate, indent=1, ensure_ascii=False), "utf-8")
 
 
-def _readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
+def _render_readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
     parts = [
         f"# {for_markdown(Path(name).stem)}",
         f"A simulation study, archived on {manifest.created} with quorumlab {manifest.quorumlab}.",
@@ -68,37 +75,41 @@ def _readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
             "\n".join(f"    {line}" for line in origin.command.splitlines()),
             findings_in_markdown(outcome.conclusion, "**{}**"),
         ]
-        place = f"{RESULTS}/{origin.experiment}"
-        has_report = (folder / place / "report.html").exists()
+        results_folder = f"{RESULTS}/{origin.experiment}"
+        has_report = (folder / results_folder / "report.html").exists()
         parts.append(
-            f"See [the report]({place}/report.html)." if has_report else f"See `{place}/`."
+            f"See [the report]({results_folder}/report.html)."
+            if has_report
+            else f"See `{results_folder}/`."
         )
     if manifest.left_out:
-        lines = (f"- {for_markdown(file)}: {why}" for file, why in manifest.left_out.items())
+        lines = (f"- {for_markdown(file)}: {reason}" for file, reason in manifest.left_out.items())
         parts += ["## Left out", "\n".join(lines)]
     return "\n\n".join(filter(None, parts)) + "\n"
 
 
-def _format_of(file: str) -> str:
-    """Return the media type of a file. That of a compressed one is its compression's.
+def _media_type(file: str) -> str:
+    """Return the media type of a file. A compressed file has the type of its compression format.
 
-    >>> _format_of("a.csv"), _format_of("a.csv.gz")
+    >>> _media_type("a.csv"), _media_type("a.csv.gz")
     ('text/csv', 'application/gzip')
     """
-    kind, compression = mimetypes.guess_type(file)
-    return (COMPRESSED.get(compression) if compression else kind) or "application/octet-stream"
+    media_type, compression = mimetypes.guess_type(file)
+    return (
+        COMPRESSED.get(compression) if compression else media_type
+    ) or "application/octet-stream"
 
 
-def _citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
-    """Return the licence and the authors that a `CITATION.cff` names. One that is no such file names none."""
+def _read_citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
+    """Return the licence and the authors from a `CITATION.cff`; empty if absent or invalid."""
     try:
-        stated = yaml.safe_load(file.read_bytes()) if file else None
+        citation = yaml.safe_load(file.read_bytes()) if file else None
     except (yaml.YAMLError, ValueError):
-        stated = None
-    if not isinstance(stated, dict):
+        citation = None
+    if not isinstance(citation, dict):
         return "", []
-    given = (stated.get(key) or [] for key in ("license", "authors"))
-    licences, people = (part if isinstance(part, list) else [part] for part in given)
+    fields = (citation.get(key) or [] for key in ("license", "authors"))
+    licences, people = (part if isinstance(part, list) else [part] for part in fields)
     authors = [
         {
             "@id": str(person.get("orcid") or f"#author-{number}"),
@@ -111,10 +122,10 @@ def _citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
     return " OR ".join(map(str, licences)), authors
 
 
-def _crate(
+def _build_crate(
     files: Mapping[str, Path], name: str, manifest: Manifest, study: Study
 ) -> dict[str, Any]:
-    """Return metadata after RO-Crate 1.1."""
+    """Return the archive's metadata in the format of RO-Crate 1.1."""
     folders = {f"{PROJECT}/{WORKSPACE}/{folder}/": text for folder, text in FOLDERS.items()}
     entities: list[dict[str, Any]] = [
         {
@@ -122,7 +133,7 @@ def _crate(
             "@type": "File",
             "name": path.name,
             "contentSize": str(path.stat().st_size),
-            "encodingFormat": _format_of(file),
+            "encodingFormat": _media_type(file),
             "identifier": f"sha256:{sha256_of_file(path)}",
         }
         for file, path in files.items()
@@ -148,7 +159,7 @@ def _crate(
         for origin, _ in study
     ]
     licences = [e for e in entities if e["@id"].upper().startswith(f"{PROJECT.upper()}/LICEN")]
-    licence, authors = _citation(files.get(f"{PROJECT}/CITATION.cff"))
+    licence, authors = _read_citation(files.get(f"{PROJECT}/CITATION.cff"))
     root = {
         "@id": "./",
         "@type": "Dataset",

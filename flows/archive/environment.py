@@ -1,13 +1,14 @@
-"""The libraries of an archived study: write them down, install them, and run with other ones.
+"""Record the libraries of an archived study, install them, or run with different versions.
 
-A version records the libraries that the model imported. `requirements_of` pins those as they were
-recorded, and pins the packages that they need as they are installed today, since nothing recorded them.
-`install` builds `.venv` from that list. The list comes from a stranger, so `pins_in` accepts only
-`NAME==VERSION`, and no address or option of pip.
+A version records the libraries that the model imported. `requirements_of` pins these libraries to
+the recorded versions. Their dependencies were never recorded, so they are pinned to the versions
+that are currently installed. `install` builds `.venv` from the resulting list. The list is
+untrusted input, so `pins_in` accepts only `NAME==VERSION`, and no URLs or pip options.
 
-Other commands refuse to run a stored version with other libraries. The question of `reproduce` is
-whether other libraries matter, so `with_todays_libraries` stores a copy of the version that names the
-reviewer's libraries, and returns the differences for the answer.
+Other commands refuse to run a stored version with different libraries. `reproduce` is meant to find
+out whether different libraries change the results. `with_todays_libraries` therefore stores a copy
+of the version that lists the reviewer's libraries, and returns the differences so that the command
+can report them.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ print(json.dumps([platform.python_version(), {
     for package in metadata.distributions() if package.metadata["Name"]
 }]))
 """
-"""Prints the fields of each `_Package`. It runs in the model's Python, which may be old."""
+"""A script that prints each `_Package`. It runs in the model's Python, which may be old."""
 UNPINNED = "not from a package index; install it yourself"
 
 
@@ -67,12 +68,13 @@ class _Package(NamedTuple):
 def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
     """Return the text of a `requirements.txt` for the models, and the version of their Python.
 
-    Where experiments recorded different versions of a library, that of the first experiment counts.
+    Where experiments recorded different versions of a library, the first experiment's version is
+    used.
     """
     lines: dict[str, str] = {}
-    todays: dict[str, str] = {}
+    installed_pins: dict[str, str] = {}
     python = None
-    asked = dict[str, Mapping[str, Mapping[str, str | None]]]()
+    packages_by_interpreter = dict[str, Mapping[str, Mapping[str, str | None]]]()
     for experiment in experiments:
         if (version := version_of(workspace, experiment.first_point)) is None:
             used = experiment.environment.get("packages", {})
@@ -83,34 +85,35 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
             continue
         python = python or version.libraries.get("python")
         interpreter = experiment.first_point["python"] or sys.executable
-        if interpreter not in asked:
-            asked[interpreter] = _packages_of(str(version.start / interpreter))
+        if interpreter not in packages_by_interpreter:
+            packages_by_interpreter[interpreter] = _packages_of(str(version.start / interpreter))
         for module, recorded in version.libraries.items():
-            packages = asked[interpreter].get(module, {})
+            packages = packages_by_interpreter[interpreter].get(module, {})
             lines = _pins(module, recorded, packages) | lines
-            todays |= {
-                name: f"{name}=={today}  # as installed when archived"
-                for name, today in packages.items()
-                if today
+            installed_pins |= {
+                name: f"{name}=={installed}  # as installed when archived"
+                for name, installed in packages.items()
+                if installed
             }
-    lines = todays | lines
-    head = "# The libraries that the model imports, and those that they need"
+    lines = installed_pins | lines
+    header = "# The libraries that the model imports, and those that they need"
     if python:
-        head += f", in Python {python}"
-    return "\n".join([head, *sorted(lines.values(), key=str.lower), ""]), python
+        header += f", in Python {python}"
+    return "\n".join([header, *sorted(lines.values(), key=str.lower), ""]), python
 
 
 def conflicts_among(experiments: Sequence[Experiment], workspace: Path) -> Iterator[str]:
-    """Yield where experiments ran with other versions of a library than `requirements_of` pins."""
+    """Yield a warning for each experiment whose libraries differ from the pinned versions."""
     pinned: dict[str, str] = {}
     for experiment in experiments:
         version = version_of(workspace, experiment.first_point)
-        own = version.libraries if version else {}
-        pinned = own | pinned
-        if changes := library_differences(own, {name: pinned[name] for name in own}):
+        libraries = version.libraries if version else {}
+        pinned = libraries | pinned
+        if changes := library_differences(libraries, {name: pinned[name] for name in libraries}):
             yield (
-                f"{experiment.name} ran with other libraries than later experiments ({', '.join(changes)}). "
-                "An archive has one environment, so its runs may be called different. Archive it by itself"
+                f"{experiment.name} ran with different libraries than later experiments ({', '.join(changes)}). "
+                "An archive has one environment, so this experiment's runs may be reported as "
+                "different. Archive it by itself"
             )
 
 
@@ -119,7 +122,7 @@ def _run(*command: str) -> subprocess.CompletedProcess[str]:
 
 
 def unpinned_in(requirements: str) -> Iterator[str]:
-    """Yield a warning if the text of `requirements_of` lacks a library."""
+    """Yield a warning if the output of `requirements_of` has libraries that are not pinned."""
     if names := re.findall(rf"(?m)^# (\S+): {UNPINNED}", requirements):
         yield (
             f"`reproduce --install` cannot install {listed(names)}, because it is not from a package "
@@ -128,38 +131,45 @@ def unpinned_in(requirements: str) -> Iterator[str]:
 
 
 def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
-    """Return the packages behind each module, with those that they need. Only a release has a version."""
+    """Return, for each module, the versions of its packages and of their dependencies.
+
+    The version is None for a package that was not installed from a package index.
+    """
     try:
         version, listing = json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout)
-    except (OSError, ValueError):  # that Python is gone, so only the recorded versions are pinned
+    except (OSError, ValueError):  # the interpreter is gone, so pin only the recorded versions
         return {}
-    every = {str(canonicalize_name(name)): _Package(*fields) for name, fields in listing.items()}
+    installed = {
+        str(canonicalize_name(name)): _Package(*fields) for name, fields in listing.items()
+    }
     markers = {"python_full_version": version, "python_version": ".".join(version.split(".")[:2])}
 
     @cache
     def needs(name: str, extra: str) -> list[tuple[str, str]]:
-        lines = every[name].requires if every[name].is_release else ()
+        lines = installed[name].requires if installed[name].is_release else ()
         return [
             (needed, part)
-            for each in filter(None, map(_requirement, lines))
-            if each.marker is None or each.marker.evaluate(markers | {"extra": extra})
-            if (needed := str(canonicalize_name(each.name))) in every
-            for part in ("", *each.extras)
+            for requirement in filter(None, map(_requirement, lines))
+            if requirement.marker is None or requirement.marker.evaluate(markers | {"extra": extra})
+            if (needed := str(canonicalize_name(requirement.name))) in installed
+            for part in ("", *requirement.extras)
         ]
 
-    found: dict[str, dict[str, str | None]] = {}
-    for name, package in every.items():
+    by_module: dict[str, dict[str, str | None]] = {}
+    for name, package in installed.items():
         wanted = [(name, "")]
-        for each in wanted:  # the list grows in the loop, until it has all indirect needs
-            wanted += [more for more in dict.fromkeys(needs(*each)) if more not in wanted]
-        own = {n: every[n].version if every[n].is_release else None for n, _ in wanted}
+        for item in wanted:  # the loop appends all transitive dependencies
+            wanted += [
+                dependency for dependency in dict.fromkeys(needs(*item)) if dependency not in wanted
+            ]
+        versions = {n: installed[n].version if installed[n].is_release else None for n, _ in wanted}
         for module in package.modules:
-            found.setdefault(module, {}).update(own)
-    return found
+            by_module.setdefault(module, {}).update(versions)
+    return by_module
 
 
 def _requirement(line: str) -> Requirement | None:
-    """Parse a requirement. Of one in an obsolete form, such as `pytz>dev`, only the name counts."""
+    """Parse a requirement. For an obsolete form, such as `pytz>dev`, keep only the name."""
     try:
         return Requirement(line)
     except InvalidRequirement:
@@ -180,50 +190,60 @@ def _pins(module: str, recorded: str, packages: Mapping[str, str | None]) -> dic
 def install(
     folder: Path, requirements: Path, python: str | None, say: Callable[[str], None]
 ) -> None:
-    """Make an environment in a project, with the pinned libraries.
+    """Create a virtual environment in a project, and install the pinned libraries.
+
+    Args:
+        folder: the project folder, in which `.venv` is created.
+        requirements: the archive's `requirements.txt`.
+        python: the preferred Python version, such as "3.11". The running Python is used if this is
+            None or if that version is not on the PATH.
+        say: called with each progress message.
 
     Raises:
-        UserError: a line is no pin, or the installation fails.
+        UserError: a line is not `NAME==VERSION`, or the installation fails.
     """
     pins = pins_in(requirements)
-    own = "{}.{}".format(*sys.version_info)
-    found = shutil.which(f"python{python}") if python != own else None
-    if found is None or _run(found, "-V").returncode:  # a version manager may only know of it
-        found = sys.executable
-    if python not in (None, own) and found == sys.executable:
-        say(f"Python {python} is not on the PATH, so the environment gets Python {own}")
+    running_version = "{}.{}".format(*sys.version_info)
+    base_python = shutil.which(f"python{python}") if python != running_version else None
+    # A version manager may provide a shim for a Python that cannot be run.
+    if base_python is None or _run(base_python, "-V").returncode:
+        base_python = sys.executable
+    if python not in (None, running_version) and base_python == sys.executable:
+        say(f"Python {python} is not on the PATH, so the environment gets Python {running_version}")
     say(f"installing {', '.join(pins) or 'no libraries'} in {folder / '.venv'}")
     interpreter = str(folder / PYTHON)
-    commands = [[found, "-I", "-m", "venv", "--without-pip", str(folder / ".venv")]]
+    commands = [[base_python, "-I", "-m", "venv", "--without-pip", str(folder / ".venv")]]
     if pins:
         pip = [sys.executable, "-I", "-m", "pip", "--python", interpreter]
         commands.append([*pip, "install", "--quiet", *pins])
     for command in commands:
-        done = _run(*command)
-        if done.returncode:
+        result = _run(*command)
+        if result.returncode:
             raise UserError(
-                f"the environment cannot be built:\n{without_logins(done.stderr[-1_500:])}\n"
+                f"the environment cannot be built:\n{without_logins(result.stderr[-1_500:])}\n"
                 "Build one yourself, and name it with --python"
             )
 
 
 def pins_in(requirements: Path) -> list[str]:
-    """Return the packages of an archive. Its file may not name addresses, folders or options.
+    """Return the pins in an archive's requirements file, refusing URLs, folders and options.
 
     Raises:
-        UserError: a line is something else.
+        UserError: a line is not `NAME==VERSION`.
     """
     lines = requirements.read_text("utf-8", "replace").splitlines() if requirements.exists() else []
     pins = [pin for line in lines if (pin := line.partition("#")[0].strip())]
-    if other := next((pin for pin in pins if not PIN.fullmatch(pin)), None):
+    if invalid := next((pin for pin in pins if not PIN.fullmatch(pin)), None):
         raise UserError(
-            f"{requirements} has {other!r}, which is not NAME==VERSION. Check the archive"
+            f"{requirements} has {invalid!r}, which is not NAME==VERSION. Check the archive"
         )
     return pins
 
 
 def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
-    """Return the id of a model's version with the libraries that are here, and how these differ.
+    """Return the ID of a model's version with the installed libraries, and the differences.
+
+    If the installed libraries differ from the recorded libraries, a new version is stored.
 
     Raises:
         UserError: the model cannot be loaded.
@@ -232,22 +252,22 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
     stored = store.version(settings.frozen)
     loaded = LoadedModel(settings, Version(**stored.model_dump() | {"libraries": {}}), store)
     try:
-        found = described(loaded)["libraries"] | executable_of(settings)
+        installed = described(loaded)["libraries"] | executable_of(settings)
     finally:
         loaded.close()
-    today = {name: found.get(name, "none") for name in stored.libraries}
-    if not (changes := library_differences(stored.libraries, today)):
+    current = {name: installed.get(name, "none") for name in stored.libraries}
+    if not (changes := library_differences(stored.libraries, current)):
         return settings.frozen, []
-    version = Version(**stored.model_dump() | {"libraries": found})
+    version = Version(**stored.model_dump() | {"libraries": installed})
     hold(version, {})
     store.save(version.id)
     return version.id, changes
 
 
 def own_differences(experiment: Experiment) -> list[str]:
-    """Return how the packages that a built-in or plug-in model runs with differ from the recorded ones."""
-    then = experiment.environment.get("packages", {})
-    names = [name for name in DECISIVE_PACKAGES if name in then]
+    """Return how the installed packages of a built-in or plug-in model differ from the record."""
+    recorded = experiment.environment.get("packages", {})
+    names = [name for name in DECISIVE_PACKAGES if name in recorded]
     return library_differences(
-        {n: then[n] for n in names}, {n: installed_version(n) for n in names}
+        {n: recorded[n] for n in names}, {n: installed_version(n) for n in names}
     )

@@ -1,4 +1,4 @@
-"""Tell the author what an archive holds of the project, and what it leaves out."""
+"""Report to the author which project files an archive contains and which it leaves out."""
 
 from __future__ import annotations
 
@@ -12,28 +12,34 @@ from quorumlab.sim_core.text.messages import listed
 
 
 def contents_in_words(project: ProjectFiles, outputs: Collection[str]) -> Iterator[str]:
-    """Yield lines that name every packed file of the project, and the others by their reason."""
+    """Yield lines that list every packed project file, and the left-out files by reason."""
     if project.packed:
         yield f"from your project: {', '.join(sorted(project.packed))}"
     if outputs:
         yield f"from the runs: {listed(sorted(outputs))}"
     reasons = defaultdict(list)
-    for name, why in sorted(project.left_out.items()):
-        if name not in outputs or why not in (UNUSED, UNTRACKED):
-            reasons[why].append(name)
-    for why, names in reasons.items():
-        yield f"left out ({why}): {listed(names)}"
+    for name, reason in sorted(project.left_out.items()):
+        if name not in outputs or reason not in (UNUSED, UNTRACKED):
+            reasons[reason].append(name)
+    for reason, names in reasons.items():
+        yield f"left out ({reason}): {listed(names)}"
     if reasons.keys() - {EXCLUDED}:
         yield "To add a file that anyone may see: --include PATH"
 
 
 def doubts_in_words(project: ProjectFiles, every: Sequence[Needs], names: Names) -> Iterator[str]:
-    """Yield warnings about files that may be missing, or may not belong into the archive."""
-    yield from dict.fromkeys(text for needs in every for text in needs.warnings)
+    """Yield warnings about files that may be missing or may not belong in the archive.
+
+    Args:
+        project: the packed and left-out files.
+        every: the needs of each archived version.
+        names: the paths that the archive shows and hides.
+    """
+    yield from dict.fromkeys(warning for needs in every for warning in needs.warnings)
     guesses = {project.name_of(needs.version, name) for needs in every for name in needs.guesses}
-    if found := sorted(guesses & project.packed - project.needed):
+    if guessed := sorted(guesses & project.packed - project.needed):
         yield (
-            f"packed because runs listed their folder, though none was seen to open them: {listed(found)}. "
+            f"packed because runs listed their folder, though no run was seen to open them: {listed(guessed)}. "
             "To leave one out: --exclude PATH"
         )
     if project.outdated:

@@ -1,23 +1,27 @@
-"""Keep the names of left-out files out of an archive's records and texts.
+"""Keep the names of left-out files out of an archive's records and text files.
 
-A name can be as private as a content, as in `offer_for_acme.xlsx`. Such names get into many places
-without anyone's wish: a version lists the whole project, a run notes the files that it looked at, and
-an error or a printed line may quote a path. `Names` sorts all paths of the project into two groups:
+A file's name can be as private as its content, as in `offer_for_acme.xlsx`. Such names end up in
+many places unintentionally: a version lists the whole project, a run records the files that it
+accessed, and an error message or a printed line may quote a path. `Names` sorts all paths of the
+project into two groups:
 
-- *Shown* are packed files, outputs of runs, their folders, and folders that runs expect to find. So is
-  a missing file that is *spelt out*, which means that packed files or settings contain every word of
-  its path. Hiding that name would protect nothing, and a reviewer who has the file can supply it.
-- *Hidden* are all others. `records.py` drops them from lists, and `removed` replaces them in texts.
+- *Shown* paths are packed files, outputs of runs, their folders, and folders that runs expect to
+  find. A missing file is also shown if it is *spelt out*, which means that packed files or settings
+  contain every word of its path. Hiding that name would protect nothing, and showing it lets a
+  reviewer who has the file supply it.
+- *Hidden* paths are all others. `records.py` drops them from lists, and `removed` replaces them in
+  text.
 
-A hidden name may also be an ordinary word, such as a folder `results`. It is therefore replaced only
-where it looks like a name: it has a dot, is part of a path, or stands alone in a line or in quotes. In
-the data files that runs wrote, standing alone is not enough, since a cell may hold that word.
+A hidden name may also be an ordinary word, such as a folder `results`. It is therefore replaced
+only where it looks like a file name: it contains a dot, is part of a path, or stands alone on a
+line or in quotes. In the data files that runs wrote, standing alone is not enough, since a cell may
+contain that word.
 
 Example: `private/acme.csv` is left out. The printed line `cannot parse private/acme.csv` becomes
-`cannot parse [left out]/[left out]`, and the line `no private cars` stays as it is.
+`cannot parse [left out]/[left out]`, and the line `no private cars` is unchanged.
 
-The author's own files are never rewritten. If one of them names a hidden file, `mentions` finds it,
-and the author gets a warning.
+The author's project files are never rewritten. If a packed file mentions a hidden file, `mentions`
+reports it, and the author gets a warning.
 """
 
 from __future__ import annotations
@@ -35,11 +39,11 @@ WORD = r"[\w.-]*\w"
 PLACEHOLDER = "[left out]"
 MAX_NAME = 80
 MAX_TEXT_BYTES = 2**20
-"""A larger file is data, and is not searched for names."""
+"""Larger files are assumed to be data, and are not searched for names."""
 
 
 class Names:
-    """Which paths an archive may name: the files that it holds, and those that its source code asks for."""
+    """The paths that an archive may show: its files, and the files that its source code uses."""
 
     def __init__(
         self,
@@ -48,7 +52,14 @@ class Names:
         settings: Iterable[str],
         outputs: Collection[str],
     ) -> None:
-        """`settings` are all texts in the settings of the runs, and `outputs` the files that the runs wrote."""
+        """Sort the project's paths into shown and hidden paths.
+
+        Args:
+            project: the packed and left-out files of the project.
+            every: the needs of each archived version.
+            settings: all strings in the settings of the runs.
+            outputs: the paths of the files and folders that the runs wrote.
+        """
         self._project = project
         self._texts = {"": "\n".join(settings)}
         for name in sorted(project.packed):
@@ -62,7 +73,7 @@ class Names:
         self.missing = {
             name: why for name, why in project.missing.items() if self.is_spelt_out(name)
         }
-        """The needed files that a reviewer may supply, because the model names them anyway."""
+        """The needed files that a reviewer may supply, because the model mentions them anyway."""
         known = {*project.left_out}
         shown = {*project.packed, *outputs, *self.missing, "."}
         for needs in every:
@@ -72,38 +83,40 @@ class Names:
             shown |= self._folders_in_use(needs)
         self._shown = _with_folders(shown)
         self._hidden = _with_folders(known) - self._shown
-        self._parts = _last_parts(self._hidden) - _last_parts(self._shown)
-        # A name without a letter, such as the folder 2024, cannot be told from a number in a text.
-        self._parts = {part for part in self._parts if re.search(r"[^\W\d]", part)}
+        self._hidden_parts = _last_parts(self._hidden) - _last_parts(self._shown)
+        # A name without a letter, such as the folder 2024, is indistinguishable from a number.
+        self._hidden_parts = {part for part in self._hidden_parts if re.search(r"[^\W\d]", part)}
         self._known_parts = _last_parts(self._hidden | self._shown)
-        # Names that are more than one word, as with a space, are searched for as they are.
-        odd = sorted((p for p in self._parts if not re.fullmatch(WORD, p)), key=len, reverse=True)
-        self._pattern = re.compile("|".join([*map(re.escape, odd), WORD]))
+        # Names of more than one word, such as names with a space, are matched literally.
+        multiword_names = sorted(
+            (p for p in self._hidden_parts if not re.fullmatch(WORD, p)), key=len, reverse=True
+        )
+        self._pattern = re.compile("|".join([*map(re.escape, multiword_names), WORD]))
 
     def _folders_in_use(self, needs: Needs) -> set[str]:
-        """Return the folders and links that runs may expect, also if nothing in them is packed."""
+        """Return the folders and links that runs may expect, even if nothing in them is packed."""
         version = needs.version
         use = needs.use
         project = self._project
         root = project.store.root_of(version)
-        files = needs.unneeded.keys()
-        asked = _with_folders((use.paths | use.import_folders) - files)
-        if "." in use.trees:  # a search of the project asks about every folder
-            asked = set()
+        unneeded = needs.unneeded.keys()
+        used_paths = _with_folders((use.paths | use.import_folders) - unneeded)
+        if "." in use.trees:  # a search of the whole project queries every folder
+            used_paths = set()
         listed_folders = frozenset[str]() if "." in use.trees else use.trees
-        found = set()
+        folders = set()
         for entry in version.layout or ():
             name = project.name_of(version, entry.name)
             if entry.kind == Kind.FILE or name in project.left_out:
                 continue
             is_listed = listed_folders & {entry.name, str(PurePath(entry.name).parent)}
-            is_expected = entry.name in asked or self.is_spelt_out(entry.name) or is_listed
+            is_expected = entry.name in used_paths or self.is_spelt_out(entry.name) or is_listed
             if is_expected and not project.choices.excludes(root / entry.name):
-                found.add(name)
-        return found
+                folders.add(name)
+        return folders
 
     def is_spelt_out(self, name: str) -> bool:
-        """Return whether packed files or settings have every word of a path."""
+        """Return whether packed files or settings contain every word of a path."""
         return self._words.issuperset(re.findall(WORD, name))
 
     def is_shown(self, name: str) -> bool:
@@ -111,44 +124,54 @@ class Names:
         return name in self._shown
 
     def is_hidden(self, name: str) -> bool:
-        """Return whether a path is left out, or is in a folder that is."""
+        """Return whether a path is left out, or is inside a left-out folder."""
         return not self._hidden.isdisjoint(_with_folders([name]))
 
     def removed(self, text: str, *, is_data: bool = False) -> str:
-        """Return a text without the hidden names. A plain word counts only where it looks like a name."""
+        """Return `text` with the hidden names replaced by a placeholder.
 
-        def replaced(found: re.Match[str]) -> str:
-            if found[0] not in self._parts:
-                return found[0]
-            before = text[max(0, found.start() - MAX_NAME) : found.start()]
-            after = text[found.end() : found.end() + MAX_NAME]
-            beside = re.findall(rf"({WORD})/\Z", before) + re.findall(rf"^/({WORD})", after)
-            is_in_path = any("." in word or word in self._known_parts for word in beside)
+        A plain word is replaced only where it looks like a file name.
+
+        Args:
+            text: the string to clean.
+            is_data: whether the string comes from a data file. If so, a plain word is not replaced
+                merely because it stands alone on a line or in quotes.
+        """
+
+        def replaced(match: re.Match[str]) -> str:
+            if match[0] not in self._hidden_parts:
+                return match[0]
+            before = text[max(0, match.start() - MAX_NAME) : match.start()]
+            after = text[match.end() : match.end() + MAX_NAME]
+            neighbours = re.findall(rf"({WORD})/\Z", before) + re.findall(rf"^/({WORD})", after)
+            is_in_path = any("." in word or word in self._known_parts for word in neighbours)
             stands_alone = not is_data and not (before[-1:] + after[:1]).strip("'\"\n")
-            return PLACEHOLDER if "." in found[0] or is_in_path or stands_alone else found[0]
+            return PLACEHOLDER if "." in match[0] or is_in_path or stands_alone else match[0]
 
-        return self._pattern.sub(replaced, text) if self._parts else text
+        return self._pattern.sub(replaced, text) if self._hidden_parts else text
 
     def mentions(self) -> dict[str, str]:
-        """Return the left-out files that packed files name, each with a packed file that names it."""
-        parts = {
+        """Map each left-out file that packed files mention to one of those packed files."""
+        paths_by_name = {
             PurePath(name).name: name for name in self._project.left_out if name in self._hidden
         }
         return {
-            parts[word]: file
+            paths_by_name[word]: file
             for file, text in self._texts.items()
-            for word in sorted(parts.keys() & self._parts & {*self._pattern.findall(text)})
+            for word in sorted(
+                paths_by_name.keys() & self._hidden_parts & {*self._pattern.findall(text)}
+            )
             if file and "." in word
         }
 
     def for_reviewers(self) -> dict[str, str]:
-        """Return what the runs lack in the archive. Files whose names are hidden are only counted."""
+        """Return the missing files with their reasons. Hidden files are only counted."""
         counts = Counter(
-            why for name, why in self._project.missing.items() if name not in self.missing
+            reason for name, reason in self._project.missing.items() if name not in self.missing
         )
-        n = counts.total()
+        n_hidden = counts.total()
         return self.missing | (
-            {f"{n:,} of the files that runs read": "; ".join(counts)} if n else {}
+            {f"{n_hidden:,} of the files that runs read": "; ".join(counts)} if n_hidden else {}
         )
 
 

@@ -1,31 +1,34 @@
 """Decide which files of a project go into an archive, because its stored runs need them.
 
-An archive is made to be published, and a version covers nearly all of the user's folder. Too many files
-give away private work, and too few keep a reviewer from repeating the runs. The records of the runs
-(`versions/use.py`) cannot decide this alone. They are made for reuse, where too much is harmless: a run
-that lists `data/` counts as using every file there. So each file is put into one of three groups:
+An archive is made to be published, and a version covers nearly all of the user's folder. Packing
+too many files reveals private work, and packing too few keeps a reviewer from repeating the runs.
+The runs' records of used files (`versions/use.py`) are not enough to decide. They are designed for
+the reuse of runs, where listing too much is harmless: a run that lists `data/` counts as using
+every file there. Each file is therefore put into one of three groups:
 
-- *certain*: the model's code, declared inputs, and the files that a run's record names, except those
-  that runs have only looked at while they went through a folder (`_only_looked_at`);
+- *certain*: the model's code, declared inputs, and the files in a run's record, except for files
+  that runs only inspected while iterating over a folder (`_only_looked_at`);
 - *likely*: files that runs may need, by one of the guesses below;
 - *unneeded*: all others, each with the reason that the user is shown.
 
 `_Clues.needs` takes these steps:
 
-1. It adds the files that observed runs have asked for by name.
-2. In a folder that runs have listed, a file can matter although no run opened it, as when the model
-   counts the files. It adds those that match a pattern in the code. Without a match, it adds the
-   folder's files, or only those in git if the inputs are there. It never adds the whole top folder of
-   the project (`_guess_without_pattern`).
-3. For unobserved runs, such as those of an R script, it adds what git tracks, or without git the version.
-4. Failed runs have no record, so it adds the files that their settings name.
+1. Add the files that observed runs accessed by name.
+2. Add files from folders that runs listed. Such a file can matter although no run opened it, for
+   example if the model counts the files. Take the files that match a pattern in the code. If none
+   match, take all of the folder's files, or only the files tracked by git if the folder's inputs
+   are in git. Never take the project's whole top folder (`_guess_without_pattern`).
+3. For unobserved runs, such as those of an R script, add the files that git tracks. Without git,
+   add the whole version.
+4. Failed runs have no record, so add the files that appear in their settings.
 
-For example, `model.py` opens `rate.csv` and counts `glob("data/*.csv")`. Then `model.py` and `rate.csv` are
-certain, `data/a.csv` is likely, and `data/notes.txt` and `draft.py` are unneeded.
+For example, `model.py` opens `rate.csv` and counts `glob("data/*.csv")`. Then `model.py` and
+`rate.csv` are certain, `data/a.csv` is likely, and `data/notes.txt` and `draft.py` are unneeded.
 
-A record does not tell a file that was opened from one that was only asked about. For that, the guesses
-consult the history of the project's files (`versions/written.py`). `project.py` then packs the files, and
-applies `--exclude` and the rules for secrets.
+A record does not distinguish a file that was opened from a file whose metadata was only queried.
+For that distinction, the guesses consult the history of the project's files
+(`versions/written.py`). `project.py` then packs the files, and applies `--exclude` and the rules
+for secrets.
 """
 
 from __future__ import annotations
@@ -63,26 +66,30 @@ UNOBSERVED = "quorumlab cannot see which files `{}` opens"
 
 @dataclass
 class Needs:
-    """What the runs of a version need of it. Names start at the version's root."""
+    """The files of a version that its runs need. Paths are relative to the version's root."""
 
     version: Version
     use: Use
-    """The joint use of all runs that were observed."""
+    """The union of the paths and modules that the observed runs used."""
     inputs: dict[str, str]
-    """Hashes of what runs read or named beyond the version, from their working folder."""
+    """Hashes of inputs beyond the version that runs read or named, by path from their folder."""
     certain: set[str]
     likely: set[str] = field(default_factory=set)
     unneeded: dict[str, str] = field(default_factory=dict)
     """The other files, each with the reason."""
     warnings: list[str] = field(default_factory=list)
     guesses: set[str] = field(default_factory=set)
-    """The likely files that are only in a folder which runs listed."""
+    """The files that are likely only because they are in a folder that runs listed."""
 
 
 def needs_of(
     store: VersionStore, study: Iterable[tuple[Experiment, Sequence[RunRow]]]
 ) -> list[Needs]:
-    """Return the needs of each version that some experiments ran, in their order.
+    """Return the needs of each version that the experiments ran, in the experiments' order.
+
+    Args:
+        store: the store that holds the versions.
+        study: each experiment with its runs.
 
     Raises:
         UserError: a model's files were not stored.
@@ -105,7 +112,7 @@ def needs_of(
 
 
 def texts_in(value: Any) -> Iterator[str]:
-    """Yield the texts among nested values.
+    """Yield the strings in nested mappings and lists.
 
     >>> list(texts_in({"a": [1, "b.csv"]}))
     ['b.csv']
@@ -118,7 +125,7 @@ def texts_in(value: Any) -> Iterator[str]:
 
 
 class _Clues:
-    """All that tells which files some runs of a version have used."""
+    """The evidence about which files a set of runs of one version used."""
 
     def __init__(self, store: VersionStore, version: Version, rows: Sequence[RunRow]) -> None:
         self._store = store
@@ -133,63 +140,69 @@ class _Clues:
     def needs(self) -> Needs:
         use = reduce(or_, self._used.uses, Use())
         needs = Needs(self._version, use, self._inputs, {*self._version.required})
-        found = (name for name, then in self._inputs.items() if then != MISSING)
-        needs.certain |= self._named(found)
+        existing_inputs = (name for name, digest in self._inputs.items() if digest != MISSING)
+        needs.certain |= self._files_named_by(existing_inputs)
         self._add_asked_for(needs)
         self._add_from_listed_folders(needs)
         if self._used.has_unobserved:
             self._add_unobserved(needs)
         self._add_failed(needs)
         for names in (needs.certain, needs.likely):  # a link is useless without its target
-            names.update(self._names & set(map(self._real, names)))
+            names.update(self._names & set(map(self._resolve_links, names)))
         others = sorted(self._names - needs.certain - needs.likely)
         needs.unneeded = {name: needs.unneeded.get(name, UNUSED) for name in others}
         return needs
 
     def _add_asked_for(self, needs: Needs) -> None:
-        """Add the files that observed runs have opened, imported, or asked about by name."""
+        """Add the files that observed runs have opened, imported, or queried by name."""
         use = needs.use
         paths = (use.paths | use.trees) - self._only_looked_at(use)
         without_listings = replace(use, paths=paths, trees=frozenset())
         needs.certain |= Contents(self._version).files_of(without_listings)
         needs.certain &= self._names
         needs.likely |= (paths & self._names) - self._outputs
-        # The record of a run with many files names only their folders (`Use.shortened`). The history of
-        # the project's files still tells which of them were opened.
-        for tree in {tree for each in self._used.uses for tree in _shortened(each)}:
-            below = _below(tree, self._names)
-            needs.certain |= below & self._opened
-            if not self._opened and len(below) > MAX_PATHS // 2:  # the runs left no history here
-                needs.guesses |= below
+        # The record of a run with many files lists only their folders (`Use.shortened`). The
+        # history of the project's files still shows which of those files were opened.
+        for tree in {tree for run_use in self._used.uses for tree in _collapsed_folders(run_use)}:
+            files_in_tree = _names_below(tree, self._names)
+            needs.certain |= files_in_tree & self._opened
+            if (
+                not self._opened and len(files_in_tree) > MAX_PATHS // 2
+            ):  # the runs left no history here
+                needs.guesses |= files_in_tree
 
     def _add_from_listed_folders(self, needs: Needs) -> None:
         """Guess which files matter in the folders that observed runs have listed."""
         listed_folders = needs.use.trees
-        words = self._words_of_code(needs.certain) | _words_of(self._rows)
-        in_lists = {name for tree in listed_folders for name in self._by_folder.get(tree, ())}
-        named = {part for word in words for part in word.split("/")}
+        words = self._words_of_code(needs.certain) | _words_of_runs(self._rows)
+        listed_files = {name for tree in listed_folders for name in self._by_folder.get(tree, ())}
+        mentioned_parts = {part for word in words for part in word.split("/")}
         for folder in listed_folders:
-            # A recursive search of `data` also lists `data/old`. Such a subfolder gets no guess of its
-            # own, unless the model names it, because the guess for `data` covers all files below it.
-            is_on_the_way = _folder(folder) in listed_folders and PurePath(folder).name not in named
-            if folder == "." or not is_on_the_way:
-                below = _below(folder, in_lists)
-                matching = _matching_patterns(folder, below, words)
-                needs.guesses |= matching or self._guess_without_pattern(folder, below)
+            # A recursive search of `data` also lists `data/old`. No separate guess is made for such
+            # a subfolder, unless the model mentions it, because the guess for `data` covers all
+            # files below `data`.
+            is_covered_by_parent = (
+                _parent_folder(folder) in listed_folders
+                and PurePath(folder).name not in mentioned_parts
+            )
+            if folder == "." or not is_covered_by_parent:
+                files_in_folder = _names_below(folder, listed_files)
+                matching = _matching_patterns(folder, files_in_folder, words)
+                needs.guesses |= matching or self._guess_without_pattern(folder, files_in_folder)
         needs.guesses -= needs.certain
         needs.likely |= needs.guesses
-        needs.unneeded |= dict.fromkeys(in_lists, UNOPENED)
+        needs.unneeded |= dict.fromkeys(listed_files, UNOPENED)
 
     def _guess_without_pattern(self, folder: str, names: set[str]) -> set[str]:
-        """Return which files of a listed folder to propose, if no pattern in the code matches any.
+        """Return the files to propose from a listed folder in which no code pattern matches.
 
-        Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open `a.csv`.
-        If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and the untracked
-        `scratch.csv` is probably not one of them. If git tracks only a `README` there, the inputs are kept
-        out of git. Git then says nothing about which files matter, so all are proposed. `project.py`
-        still leaves out those that are private or excluded.
+        Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open
+        `a.csv`. If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and
+        the untracked `scratch.csv` is probably not an input. If git tracks only a `README` there,
+        the inputs are kept out of git. Git then gives no evidence about which files matter, so all
+        files are proposed. `project.py` still leaves out files that are private or excluded.
         """
-        if folder == ".":  # any private file may lie in the project's top folder
+        if folder == ".":  # the project's top folder may contain any kind of private file
             return set()
         tracked = names & (self._tracked or set())
         has_inputs_in_git = not tracked.isdisjoint(self._opened)
@@ -198,45 +211,49 @@ class _Clues:
         return names
 
     def _only_looked_at(self, use: Use) -> set[str]:
-        """Return the files that runs have asked about only because they went through a whole folder.
+        """Return the files that runs queried only while iterating over a whole folder.
 
-        A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file of the folder into
-        the record. If the record has all files of a listed folder, those that no run has opened are
-        returned.
+        A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file of the folder
+        into the record. If the record contains all files of a listed folder, the files that no run
+        has opened are returned.
         """
         if not self._opened:  # without a history, no file is known to be unopened
             return set()
         folders = (self._by_folder.get(tree, set()) for tree in use.trees)
-        swept = (names for names in folders if names & self._version.files.keys() <= use.paths)
-        return {name for names in swept for name in names - self._opened}
+        fully_queried = (
+            names for names in folders if names & self._version.files.keys() <= use.paths
+        )
+        return {name for names in fully_queried for name in names - self._opened}
 
     def _add_unobserved(self, needs: Needs) -> None:
-        """Add the files that runs may have opened where Python could not see it."""
+        """Add the files that runs may have opened without Python observing it."""
         version = self._version
-        model = UNOBSERVED.format(listed(self._programs))
-        in_code = self._named(self._words_of_code(needs.certain))
-        needs.likely |= self._named(_words_of(self._results)) | (in_code & self._opened)
+        warning_start = UNOBSERVED.format(listed(self._programs))
+        in_code = self._files_named_by(self._words_of_code(needs.certain))
+        needs.likely |= self._files_named_by(_words_of_runs(self._results)) | (
+            in_code & self._opened
+        )
         tracked = self._tracked
         if tracked is None:
-            needs.likely |= version.files.keys() | self._in_inputs
+            needs.likely |= version.files.keys() | self._input_files
             needs.unneeded |= dict.fromkeys(self._names, UNNAMED)
             needs.warnings.append(
-                f"{model}, and the project is not in git. The archive has its whole stored version, "
+                f"{warning_start}, and the project is not in git. The archive has its whole stored version, "
                 "and may hold unrelated files. Check the list, and leave them out with --exclude PATH"
             )
             return
-        if not any(self._used.records):  # the release that ran them has noted no imports
+        if not any(self._used.records):  # an earlier release did not record imports
             needs.likely |= {name for name in version.files if _suffix(name) in SCRIPTS}
-        needs.likely |= {name for name in self._names if self._real(name) in tracked}
+        needs.likely |= {name for name in self._names if self._resolve_links(name) in tracked}
         needs.unneeded |= dict.fromkeys(self._names, UNTRACKED)
-        needs.warnings.append(f"{model}, so the archive has those that git tracks")
+        needs.warnings.append(f"{warning_start}, so the archive has those that git tracks")
 
     def _add_failed(self, needs: Needs) -> None:
-        """Add the files that failed runs were given. Such runs leave no record of their use."""
+        """Add the files that failed runs were given. Failed runs record no used files."""
         if failed := [row for row in self._rows if not row.has_result]:
-            needs.likely |= self._named(_words_of(failed))
+            needs.likely |= self._files_named_by(_words_of_runs(failed))
             if not self._results:
-                needs.likely |= self._named(self._words_of_code(needs.certain))
+                needs.likely |= self._files_named_by(self._words_of_code(needs.certain))
             needs.warnings.append(
                 "failed runs leave no record of the files that they read, so a file that only they "
                 "need may be left out"
@@ -246,27 +263,31 @@ class _Clues:
     def _names(self) -> set[str]:
         """The files that runs could have found in the project."""
         version = self._version
-        asked = {name for use in self._used.uses for name in use.paths}
+        used_paths = {name for use in self._used.uses for name in use.paths}
         linked = {*version.names_of(Kind.LARGE), *version.names_of(Kind.IGNORED)}
-        behind = {name for name in asked if linked & set(map(str, PurePath(name).parents))}
-        today = {name for name in linked | behind if (self._root / name).is_file()}
-        names = {*version.files, *version.names_of(Kind.FILE), *today, *self._in_inputs}
+        below_links = {
+            name for name in used_paths if linked & set(map(str, PurePath(name).parents))
+        }
+        existing = {name for name in linked | below_links if (self._root / name).is_file()}
+        names = {*version.files, *version.names_of(Kind.FILE), *existing, *self._input_files}
         return {name for name in names if not name.startswith("../")}
 
     @cached_property
-    def _in_inputs(self) -> set[str]:
+    def _input_files(self) -> set[str]:
         paths = (
-            absolute(name, self._start) for name, was in self._inputs.items() if was != MISSING
+            absolute(name, self._start)
+            for name, digest in self._inputs.items()
+            if digest != MISSING
         )
         inside = (path for path in paths if path.is_relative_to(self._root))
         return {os.path.relpath(file, self._root) for path in inside for file in files_at(path)}
 
     @cached_property
     def _by_folder(self) -> dict[str, set[str]]:
-        found = defaultdict(set)
+        names_by_folder = defaultdict(set)
         for name in self._names:
-            found[_folder(name)].add(name)
-        return dict(found)
+            names_by_folder[_parent_folder(name)].add(name)
+        return dict(names_by_folder)
 
     @cached_property
     def _tracked(self) -> set[str] | None:
@@ -290,17 +311,17 @@ class _Clues:
     def _outputs(self) -> set[str]:
         return {name for name, _ in self._histories} - self._opened
 
-    def _real(self, name: str) -> str:
+    def _resolve_links(self, name: str) -> str:
         return os.path.relpath(os.path.realpath(self._root / name), self._root)
 
-    def _named(self, words: Iterable[str]) -> set[str]:
-        """Return the project's files to which some words lead, as paths from the working folder."""
+    def _files_named_by(self, words: Iterable[str]) -> set[str]:
+        """Return the project files that `words` refer to, as paths from the working folder."""
         return self._names & {
             os.path.relpath(absolute(word, self._start), self._root) for word in words
         }
 
     def _words_of_code(self, names: Iterable[str]) -> set[str]:
-        """Return what could be a path or a pattern in the scripts and settings among some files."""
+        """Return possible paths and patterns from the scripts and settings files in `names`."""
         words = set()
         for name in names:
             file = self._version.files.get(name)
@@ -309,28 +330,28 @@ class _Clues:
                 content = self._store.content(file.sha256)
                 cells = code_cells(content) if is_notebook else [content.decode(errors="replace")]
                 text = "\n".join(cells)
-                # An ending counts only as a text of its own, as in `endswith(".csv")`.
+                # A file extension counts only as a separate string, as in `endswith(".csv")`.
                 words |= {word for word in words_in(text) if not ENDING.fullmatch(word)}
                 words |= {*QUOTED.findall(text)}
         return set(filter(str.isprintable, words))
 
 
-def _words_of(rows: Iterable[RunRow]) -> set[str]:
-    """Return what could be a path in the command and the settings of runs."""
-    texts = {text for row in rows for text in texts_in(row.config)}
-    words = (word for text in texts for word in (text, *text.split(), *words_in(text)))
+def _words_of_runs(rows: Iterable[RunRow]) -> set[str]:
+    """Return the possible paths in the commands and settings of runs."""
+    strings = {text for row in rows for text in texts_in(row.config)}
+    words = (word for text in strings for word in (text, *text.split(), *words_in(text)))
     return set(filter(str.isprintable, words))
 
 
-def _shortened(use: Use) -> Collection[str]:
-    """Return the folders of a record that may stand for many single files, see `Use.shortened`."""
+def _collapsed_folders(use: Use) -> Collection[str]:
+    """Return a record's folders that may replace many individual files; see `Use.shortened`."""
     if any("/" in name for name in use.paths | use.trees):
         return ()
     return use.trees - {"."} if use.paths else use.trees
 
 
 def _matching_patterns(folder: str, names: set[str], words: Collection[str]) -> set[str]:
-    """Return the files that a model's patterns match in a folder which it listed."""
+    """Return the files in a listed folder that match the patterns in the model's code."""
     patterns = {PurePath(word).name for word in words if "*" in word and _may_lead_to(word, folder)}
     if folder != ".":
         patterns |= {f"*{word}" for word in words if ENDING.fullmatch(word)}
@@ -343,11 +364,11 @@ def _may_lead_to(pattern: str, folder: str) -> bool:
     return not fixed or PurePath(folder).name in fixed
 
 
-def _below(folder: str, names: Iterable[str]) -> set[str]:
+def _names_below(folder: str, names: Iterable[str]) -> set[str]:
     return {name for name in names if folder == "." or name.startswith(f"{folder}/")}
 
 
-def _folder(name: str) -> str:
+def _parent_folder(name: str) -> str:
     return name.rpartition("/")[0] or "."
 
 

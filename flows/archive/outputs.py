@@ -1,12 +1,12 @@
-"""Pack what runs have printed and written, without what the archive leaves out of the project.
+"""Pack the printed output and the files of runs, except for copies of left-out project files.
 
-A model may copy its input into its output folder, and the copy would publish a file that was left out.
-So an output stays out if it has the hash of such a file, or the name of a missing one. It also stays
-out if it is excluded or looks like a secret. Whatever else runs derived from a left-out file is
-packed, because quorumlab cannot tell it from other results.
+A model may copy its input into its output folder, and the copy would publish a file that was left
+out. An output is therefore left out if it has the hash of a left-out file, or the name of a missing
+file. An output is also left out if it is excluded or looks like a secret. Anything else that runs
+derived from a left-out file is packed, because quorumlab cannot distinguish it from other results.
 
-No hash chain covers these files, so their texts can be cleaned of local paths and hidden names. The
-tables of runs cannot be cleaned, see `tables.py`.
+No hash chain covers these files, so local paths and hidden names can be removed from their text.
+The tables of runs cannot be cleaned in this way; see `tables.py`.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class RunFile(NamedTuple):
     """A file of a run in the workspace."""
 
     name: str
-    """For an output, its path from the run's working folder."""
+    """For an output, the path relative to the run's working folder."""
     stored: StoredFile
 
 
@@ -52,29 +52,36 @@ def files_of_runs(workspace: Path, rows: Iterable[RunRow]) -> list[RunFile]:
 def publishable(
     files: Iterable[RunFile], project: ProjectFiles, every: Sequence[Needs]
 ) -> Iterator[RunFile]:
-    """Yield the files that may be packed, and note the others as left out."""
+    """Yield the files that may be packed, and record the others in `project.left_out`.
+
+    Args:
+        files: the stored files of the runs.
+        project: the packed and left-out files of the project.
+        every: the needs of each archived version.
+    """
     files = list(files)
     missing = project.missing
-    written = {file.name for file in files}  # the project may have the same from a run by hand
-    # The hashes of left-out files whose copies must stay out too. A file that is only unused is
-    # not private, and a content that is packed under another name is public anyway.
+    # The project may contain the same files, if the user has run the model manually.
+    written = {file.name for file in files}
+    # The hashes of left-out files whose copies must be left out too. A file that is merely unused
+    # is not private, and content that is packed under another name is public anyway.
     withheld = {
         file.sha256
         for needs in every
         for name, file in needs.version.files.items()
-        if (shown := project.name_of(needs.version, name)) in missing
-        or (shown not in written and project.left_out.get(shown, UNUSED) != UNUSED)
+        if (archive_name := project.name_of(needs.version, name)) in missing
+        or (archive_name not in written and project.left_out.get(archive_name, UNUSED) != UNUSED)
     } - {sha256 for _, sha256 in project.contents}
     for file in files:
-        place = project.source / file.name
+        path = project.source / file.name
         content = file.stored.read_bytes()
-        if project.choices.excludes(place):
+        if project.choices.excludes(path):
             project.left_out[file.name] = EXCLUDED
-        elif project.choices.includes(place):
+        elif project.choices.includes(path):
             yield file
         elif is_secret(file.name, content):
             project.left_out[file.name] = CONFIDENTIAL
-        # All empty files have one hash, so an empty output is no copy.
+        # All empty files have the same hash, so an empty output does not count as a copy.
         elif file.name in missing or (content and hashlib.sha256(content).hexdigest() in withheld):
             project.left_out.setdefault(file.name, COPIED)
         else:
@@ -82,7 +89,7 @@ def publishable(
 
 
 def copy_run_files(files: Iterable[RunFile], project: ProjectFiles, names: Names) -> None:
-    """Write files into the archive's workspace. Texts lose local paths and hidden names."""
+    """Copy files to the archive's workspace, removing local paths and hidden names from text."""
     paths = project.paths
     for name, stored in files:
         content = stored.read_bytes()

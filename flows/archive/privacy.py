@@ -1,13 +1,14 @@
-"""Recognise two things that must not get into an archive: secrets, and the folders of this machine.
+"""Detect two things that must not get into an archive: secrets, and the paths of this machine.
 
-A secret is guessed from the name of a file (`kaggle.json`, `*.pem`) or from its text (a private key, a
-login in an address, `password = "..."`). Such a file is left out whole, since quorumlab never edits
-what runs read. The guess can miss a secret, so the command lists every packed file for the author.
+Secrets are detected heuristically, from a file's name (`kaggle.json`, `*.pem`) or its content (a
+private key, credentials in a URL, `password = "..."`). Such a file is left out entirely, since
+quorumlab never edits the files that runs read. The heuristic can miss a secret, so the command
+lists every packed file for the author.
 
-A path gives away the user's name and other projects, and is wrong on the reviewer's machine. In
-quorumlab's own records and in the texts of runs, `LocalPaths` turns `/home/ann/shop/data/a.csv` into
-`data/a.csv`, and `/home/ann/other` into `~/other`. In the model's source and parameters a path stays,
-with a warning, because the run keys cover them.
+An absolute path reveals the user's name and other projects, and is wrong on the reviewer's machine.
+In quorumlab's records and in the text files of runs, `LocalPaths` turns `/home/ann/shop/data/a.csv`
+into `data/a.csv`, and `/home/ann/other` into `~/other`. Paths in the model's source code and
+parameters are kept, with a warning, because the run keys depend on them.
 """
 
 from __future__ import annotations
@@ -50,29 +51,31 @@ def is_secret(name: str, content: bytes) -> bool:
 
 
 class LocalPaths:
-    """Replaces the folders of this machine by what they mean in a copy of the project."""
+    """Replaces the folders of this machine by their equivalents in a copy of the project."""
 
     def __init__(self, folders: dict[Path, str]) -> None:
-        """`folders` maps each to its name in the copy."""
-        every = {Path.home(): "~"} | folders
-        self._names = {str(path): name for path, name in every.items() if len(path.parts) > 1}
-        starts = "|".join(map(re.escape, sorted(self._names, key=len, reverse=True))) or "$^"
-        self._pattern = re.compile(rf"(?<![\w.~<-])({starts})(/|(?![\w.-]))")
+        """Take a mapping from each local folder to its name in the copy."""
+        replacements = {Path.home(): "~"} | folders
+        self._names = {
+            str(path): name for path, name in replacements.items() if len(path.parts) > 1
+        }
+        prefixes = "|".join(map(re.escape, sorted(self._names, key=len, reverse=True))) or "$^"
+        self._pattern = re.compile(rf"(?<![\w.~<-])({prefixes})(/|(?![\w.-]))")
 
     def removed(self, value: Any) -> Any:
-        """Return text, or JSON-compatible values, without these folders and without logins."""
+        """Return a string or JSON-compatible value without local folders and URL credentials."""
         if isinstance(value, dict):
             return {self.removed(key): self.removed(part) for key, part in value.items()}
         if isinstance(value, list):
             return list(map(self.removed, value))
         if not isinstance(value, str) or "/" not in value:
             return value
-        return without_logins(self._pattern.sub(self._relative, value))
+        return without_logins(self._pattern.sub(self._replace_folder, value))
 
-    def _relative(self, found: re.Match[str]) -> str:
-        return f"{self._names[found[1]]}{found[2]}".removeprefix("./")
+    def _replace_folder(self, match: re.Match[str]) -> str:
+        return f"{self._names[match[1]]}{match[2]}".removeprefix("./")
 
     def are_in(self, content: bytes) -> bool:
-        """Return whether a file names one of these folders."""
+        """Return whether a file's content mentions one of the local folders."""
         is_likely = any(name.encode() in content for name in self._names)
         return is_likely and bool(self._pattern.search(content.decode(errors="replace")))

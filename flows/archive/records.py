@@ -1,20 +1,22 @@
-"""Rewrite versions, and what runs noted about them, as if the project had only the archive's files.
+"""Rewrite versions and the records of runs as if the project had only the archive's files.
 
-A version lists every file of the author's project with its hash, and each run notes the paths that it
-used. Copied as they are, these records would publish the names of left-out files, and would expect
-files that the reviewer lacks. So each version is *reduced*: it keeps only what the archive shows, and
-its folders become relative. That gives it a new id, which `settings.py` puts into the experiments.
+A version lists every file of the author's project with its hash, and each run records the paths
+that it used. If copied unchanged, these records would publish the names of left-out files, and
+would refer to files that the reviewer lacks. Each version is therefore *reduced*: it keeps only the
+paths that the archive shows, and its folders become relative. The reduced version has a new ID,
+which `settings.py` puts into the experiments.
 
 The reduced version keeps the *code hash* of the original, although that hash was computed from more
-files. Run keys contain the code hash, and each hash chain starts from its run key, so a new code hash
-would make every stored run invalid. A run's record of use is computed again for the reduced version,
-so that the reviewer's later experiments still reuse the run.
+files. Run keys contain the code hash, and each hash chain starts from its run key, so a new code
+hash would make every stored run invalid. A run's record of used files is computed again for the
+reduced version, so that the reviewer's later experiments still reuse the run.
 
-A missing file whose name is public keeps its hash, so that quorumlab can check a copy that the reviewer
-supplies. A missing secret does not, because a short password could be guessed from its hash.
+A missing file whose name is public keeps its hash, so that quorumlab can check a copy that the
+reviewer supplies. A missing secret does not keep its hash, because a short password could be
+guessed from the hash.
 
-Example: a version has `shop.py`, `data/prices.csv` and `notes.txt` in `/home/ann/shop`. Its reduced form
-has the first two files, the root `.`, another id and the same code hash.
+Example: a version has `shop.py`, `data/prices.csv` and `notes.txt` in `/home/ann/shop`. The reduced
+version has the first two files, the root `.`, a different ID and the same code hash.
 """
 
 from __future__ import annotations
@@ -47,13 +49,20 @@ class Records:
     def __init__(
         self, project: ProjectFiles, every: Sequence[Needs], names: Names, tables: Container[str]
     ) -> None:
-        """`tables` are the files of the tables that stay out."""
-        self._withheld = tables
+        """Reduce the versions of an archive.
+
+        Args:
+            project: the packed and left-out files of the project.
+            every: the needs of each archived version.
+            names: the paths that the archive shows and hides.
+            tables: the file names of the run tables that are left out.
+        """
+        self._withheld_tables = tables
         self._project = project
         self._names = names
         self._paths = project.paths
         self._inputs = dict(pair for needs in every for pair in self._kept_inputs(needs))
-        self.versions = {needs.version.id: self._reduced(needs) for needs in every}
+        self.versions = {needs.version.id: self._reduce_version(needs) for needs in every}
         """The reduced versions, by the id of the original."""
         self._contents = [
             (Contents(n.version), Contents(self.versions[n.version.id])) for n in every
@@ -80,16 +89,20 @@ class Records:
         details = dict(value)
         if "used" in details:
             if (key := json.dumps(details["used"])) not in self._records:
-                self._records[key] = self._record(details["used"])
+                self._records[key] = self._reduce_record(details["used"])
             details["used"] = self._records[key]
         if "inputs" in details:
             inputs = details["inputs"].items()
             details["inputs"] = {
-                n: self._inputs[n] or was for n, was in inputs if n in self._inputs
+                n: self._inputs[n] or recorded_hash
+                for n, recorded_hash in inputs
+                if n in self._inputs
             }
-        if own := descriptions(details):
-            kept = (name for name in own if table_file(name, own) not in self._withheld)
-            details[TABLES] = {name: own[name]._asdict() for name in kept}
+        if tables := descriptions(details):
+            kept = (
+                name for name in tables if table_file(name, tables) not in self._withheld_tables
+            )
+            details[TABLES] = {name: tables[name]._asdict() for name in kept}
         if "appended" in details:
             details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
         if "warnings" in details:
@@ -100,14 +113,16 @@ class Records:
         """Return a stored warning without the names of files that are left out."""
         if not isinstance(stored, dict):
             return self.cleaned(stored)
-        texts = {key: self.cleaned(stored[key]) for key in stored.keys() & {"message", "advice"}}
-        return stored | texts | {"subjects": list(map(self.cleaned, stored["subjects"]))}
+        cleaned_fields = {
+            key: self.cleaned(stored[key]) for key in stored.keys() & {"message", "advice"}
+        }
+        return stored | cleaned_fields | {"subjects": list(map(self.cleaned, stored["subjects"]))}
 
-    def _record(self, record: Record) -> Record:
+    def _reduce_record(self, record: Record) -> Record:
         agreeing = [pair for pair in self._contents if pair[0].agrees_with(record)]
-        if not agreeing:  # the run's later steps, in an experiment that is not packed
+        if not agreeing:  # it covers the run's later steps, in an experiment that is not packed
             return {key: record[key] for key in record.keys() & {"all"}}
-        # Models of one project have the same files, but differ in those that every run uses.
+        # Models of one project have the same files, but differ in the files that every run uses.
         old, new = max(agreeing, key=lambda pair: pair[0].agrees_with({**record, "all": None}))
         if (use := Use.of(record)) is None:
             return new.record(None)
@@ -121,38 +136,41 @@ class Records:
         return new.record(Use(kept(use.paths), kept(use.trees), modules, kept(use.import_folders)))
 
     def _kept_inputs(self, needs: Needs) -> Iterator[tuple[str, str | None]]:
-        """Yield the inputs to check before runs are repeated. A folder or pattern gets a new hash."""
+        """Yield the inputs to check before runs are repeated, each with a new hash or None.
+
+        A folder or pattern gets a new hash. None means that the recorded hash is kept.
+        """
         project = self._project
         names = self._names
-        for name, then in needs.inputs.items():
-            shown = project.name_of_input(name)
-            if shown is None:
+        for name, recorded_hash in needs.inputs.items():
+            archive_name = project.name_of_input(name)
+            if archive_name is None:
                 if names.is_spelt_out(Path(name).name) and not is_secret(name, b""):
                     yield name, None
-            elif then == MISSING:
-                if not names.is_hidden(shown):
+            elif recorded_hash == MISSING:
+                if not names.is_hidden(archive_name):
                     yield name, None
-            elif shown in project.packed or self._must_be_the_same(shown):
+            elif archive_name in project.packed or self._keeps_hash(archive_name):
                 yield name, None
-            elif (now := fingerprint(project.target / shown)) != MISSING:
-                yield name, now
+            elif (new_hash := fingerprint(project.target / archive_name)) != MISSING:
+                yield name, new_hash
 
-    def _must_be_the_same(self, name: str) -> bool:
-        """Return whether a missing file keeps its hash. A password could be guessed from its hash."""
-        why = self._names.missing.get(name)
-        return why not in (None, CONFIDENTIAL) and not is_secret(name, b"")
+    def _keeps_hash(self, name: str) -> bool:
+        """Return whether a missing file keeps its hash. Secrets do not: they could be guessed."""
+        reason = self._names.missing.get(name)
+        return reason not in (None, CONFIDENTIAL) and not is_secret(name, b"")
 
-    def _reduced(self, needs: Needs) -> Version:
+    def _reduce_version(self, needs: Needs) -> Version:
         version = needs.version
         project = self._project
-        files = dict(self._files(needs))
-        layout = sorted(self._layout(version, files))
+        files = dict(self._kept_files(needs))
+        layout = sorted(self._kept_entries(version, files))
         present = {entry.name for entry in layout}
         folders = present & {*version.folders}
         in_use = [
-            name + end
+            name + suffix
             for name in present | {*needs.use.paths}
-            for end in ("", "/")
+            for suffix in ("", "/")
             if not self._names.is_hidden(project.name_of(version, name))
         ]
         changes = {
@@ -164,32 +182,37 @@ class Records:
             "others": sorted(present & {*version.others, *version.files} - files.keys()),
             "outputs": {},
             "named": [n for n in version.named if n in self._inputs and not Path(n).is_absolute()],
-            "ignore": [rule for rule in version.ignore if self._is_of_use(rule, in_use)],
+            "ignore": [rule for rule in version.ignore if self._is_relevant_rule(rule, in_use)],
             "required": [name for name in version.required if name in files],
             "outside": {},
             "layout": layout,
         }
         return Version(**version.model_dump() | changes)
 
-    def _is_of_use(self, rule: str, names: Sequence[str]) -> bool:
+    def _is_relevant_rule(self, rule: str, names: Sequence[str]) -> bool:
         """Return whether a rule of `ignore` concerns the archive's model."""
         matches = GitIgnoreSpec.from_lines([rule.removeprefix("!")]).match_file
         is_public = self._names.is_spelt_out(rule) and self.cleaned(rule) == rule
         return is_public or any(map(matches, names))
 
-    def _files(self, needs: Needs) -> Iterator[tuple[str, File]]:
+    def _kept_files(self, needs: Needs) -> Iterator[tuple[str, File]]:
         project = self._project
         for name, file in needs.version.files.items():
-            shown = project.name_of(needs.version, name)
-            if (shown, file.sha256) in project.contents or (
-                shown in project.packed and sha256_of_file(project.target / shown) == file.sha256
+            archive_name = project.name_of(needs.version, name)
+            if (archive_name, file.sha256) in project.contents or (
+                archive_name in project.packed
+                and sha256_of_file(project.target / archive_name) == file.sha256
             ):
                 yield name, file
-            elif self._must_be_the_same(shown) and name in needs.certain:
+            elif self._keeps_hash(archive_name) and name in needs.certain:
                 yield name, file.model_copy(update={"is_copied": False})
 
-    def _layout(self, version: Version, files: Mapping[str, File]) -> Iterator[Entry]:
-        """Yield the entries that remain. A link that leads out of them becomes what it led to."""
+    def _kept_entries(self, version: Version, files: Mapping[str, File]) -> Iterator[Entry]:
+        """Yield the layout entries that the archive shows.
+
+        A link whose target is not shown is replaced by an entry for the target's content
+        (`Kind.LARGE`).
+        """
         project = self._project
         root = self._project.store.root_of(version)
         for entry in version.entries(root):
@@ -199,12 +222,12 @@ class Records:
                 continue
             target = absolute(entry.target, path.parent)
             if entry.kind == Kind.LINK:
-                inside = project.name_of(version, os.path.relpath(target, root))
-                if target.is_relative_to(root) and self._names.is_shown(inside):
+                target_name = project.name_of(version, os.path.relpath(target, root))
+                if target.is_relative_to(root) and self._names.is_shown(target_name):
                     yield entry._replace(target=os.path.relpath(target, path.parent))
                 else:
                     yield Entry(entry.name, Kind.LARGE)
             elif name in self._names.missing and entry.name not in files:
-                yield Entry(entry.name, Kind.IGNORED)  # runs see it if the reviewer has one
+                yield Entry(entry.name, Kind.IGNORED)  # runs see it if the reviewer supplies it
             else:
                 yield entry

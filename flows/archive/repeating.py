@@ -1,21 +1,23 @@
-"""Execute the stored runs of an archive again, and compare their numbers with those in the ledger.
+"""Execute the stored runs of an archive again, and compare their results with the ledger.
 
 1. `sample_of` chooses about 20 finished runs, spread over the points and replicates. Repeating all
    of them would take as long as the study did.
-2. `repeat` plans those runs from the stored settings, and executes them from their first step in worker
-   processes. They use the archive's stored version of the model with the reviewer's libraries.
+2. `repeat` plans those runs from the stored settings, and executes them from their first step in
+   worker processes. They use the archive's stored version of the model with the reviewer's
+   libraries.
 3. `sim_core/runs/same_run.py` compares each run's results, series and tables with the stored ones.
-   Files that the runs write are not compared; that module says why.
+   Files that the runs write are not compared; that module explains why.
 
 The ledger is only read, so a run that differs changes no stored result.
 
-Each run gets an `Agreement`. If `profit` was 1520.0, then 1520.0000000002 is *equal within rounding*,
-and 1520.1 is *different*, as is a run that fails. An exact comparison, as in `replay`, would call both
-different, and so could not tell another processor from another model.
+Each run gets an `Agreement`. If `profit` was 1520.0, then 1520.0000000002 is *equal within
+rounding*, and 1520.1 is *different*, as is a run that fails. An exact comparison, as in `replay`,
+would call both different, and so could not distinguish a different processor from a different
+model.
 
-The built-in model stores no series, so its steps can be compared only by the head of their hash chain.
-If its results agree and only the head differs, the run counts as equal within rounding, with the remark
-`OTHER_STEPS`. The size of the difference in the steps is not known then.
+The built-in model stores no series, so its steps can be compared only by the head of their hash
+chain. If its results agree and only the head differs, the run counts as equal within rounding, with
+the remark `OTHER_STEPS`. The size of the difference in the steps is not known then.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ from quorumlab.tasks.execution.open_executor import open_executor
 SAMPLE = 20
 RUNS_IN_BATCH = 25
 ROUNDING = Tolerance(relative=1e-6, of_largest=1e-12)
-"""The manual promises one part in a million. Another processor or library may round in another way."""
+"""The documented tolerance, since another processor or library may round differently."""
 OTHER_STEPS = (
     "same results, but other steps. Only their hash is compared, so they may differ by more"
 )
@@ -68,26 +70,26 @@ class Repetition:
     """The runs of an experiment that were repeated."""
 
     libraries: list[str]
-    """The libraries that differ from the recorded ones."""
+    """The installed libraries that differ from the recorded libraries."""
     runs: list[tuple[Agreement, RunRow, str]] = field(default_factory=list)
-    """Each run with its answer, and the reason in words."""
+    """The agreement, the stored row and an explanation for each repeated run."""
 
 
 def sample_of(rows: Sequence[RunRow], n: int = SAMPLE) -> list[RunRow]:
     """Return about `n` runs, spread evenly over the points and their replicates."""
-    points = [list(own) for _, own in groupby(rows, key=lambda row: row.point)]
-    chosen = [points[k] for k in _spread(len(points), n)]
-    each = math.ceil(n / max(1, len(chosen)))
+    points = [list(point_rows) for _, point_rows in groupby(rows, key=lambda row: row.point)]
+    chosen = [points[k] for k in _spread_indices(len(points), n)]
+    n_per_point = math.ceil(n / max(1, len(chosen)))
     # The shift gives the points different replicates, so that the sample has many seeds.
     return [
-        own[(k + shift) % len(own)]
-        for shift, own in enumerate(chosen)
-        for k in _spread(len(own), each)
+        replicates[(k + shift) % len(replicates)]
+        for shift, replicates in enumerate(chosen)
+        for k in _spread_indices(len(replicates), n_per_point)
     ]
 
 
-def _spread(size: int, n: int) -> list[int]:
-    return sorted({round(place) for place in np.linspace(0, size - 1, min(size, n))})
+def _spread_indices(size: int, n: int) -> list[int]:
+    return sorted({round(position) for position in np.linspace(0, size - 1, min(size, n))})
 
 
 def repeat(
@@ -95,53 +97,61 @@ def repeat(
 ) -> Repetition:
     """Execute finished runs from their first step. The ledger is only read.
 
+    Args:
+        ledger: the ledger with the stored runs.
+        experiment: the experiment to which the runs belong.
+        rows: the finished runs to repeat.
+        advance: called after each batch with the number of runs that it compared.
+
     Raises:
         UserError: the model cannot be loaded, or lacks a file.
     """
     planned = {
         (run.point, run.spec.replicate): run.spec for run in stored_plan(ledger, experiment).runs
     }
-    found = Repetition([] if "program" in experiment.config else own_differences(experiment))
+    repetition = Repetition([] if "program" in experiment.config else own_differences(experiment))
     settings: dict[int, ModelSettings] = {}
     frozen: dict[str, str] = {}
     specs = []
     for row in rows:
         spec = planned[row.point, row.replicate]
         if row.point not in settings:
-            settings[row.point] = _runnable(spec, frozen, found.libraries)
+            settings[row.point] = _runnable_settings(spec, frozen, repetition.libraries)
         # The reviewer's machine may be slower, so the author's time limit does not apply.
-        own = {"config": settings[row.point], "run_key": row.run_key, "max_seconds": math.inf}
-        specs.append(replace(spec, **own))  # type: ignore[arg-type]
+        overrides = {"config": settings[row.point], "run_key": row.run_key, "max_seconds": math.inf}
+        specs.append(replace(spec, **overrides))  # type: ignore[arg-type]
     config = ExecutorConfig(kind="processes")
-    needs = _largest(settings.values())
+    needs = _largest_needs(settings.values())
     with (
         open_executor(config, needs=needs) as executor,
         ThreadPoolExecutor(executor.max_in_flight) as threads,
     ):
-        size = max(1, min(RUNS_IN_BATCH, len(rows) // (2 * executor.max_in_flight)))
+        batch_size = max(1, min(RUNS_IN_BATCH, len(rows) // (2 * executor.max_in_flight)))
         pairs = list(zip(specs, rows, strict=True))
-        batches = [pairs[first : first + size] for first in range(0, len(pairs), size)]
+        batches = [pairs[first : first + batch_size] for first in range(0, len(pairs), batch_size)]
         try:
-            for done in threads.map(
-                lambda batch: list(_compared(ledger, executor, batch)), batches
+            for results in threads.map(
+                lambda batch: list(_execute_and_compare(ledger, executor, batch)), batches
             ):
-                found.runs += done
-                advance(len(done))
+                repetition.runs += results
+                advance(len(results))
         finally:
             executor.close()
             threads.shutdown(cancel_futures=True)
-    return found
+    return repetition
 
 
-def _largest(points: Iterable[ModelSettings]) -> Needs:
+def _largest_needs(points: Iterable[ModelSettings]) -> Needs:
     """Return the resources that suffice for a run of any of the points."""
-    asked = [point.resources for point in points if isinstance(point, ExternalSettings)]
-    memory_mb = max((each.memory_mb for each in asked if each.memory_mb), default=None)
-    return Needs(max((each.cpus for each in asked), default=1), memory_mb)
+    requests = [point.resources for point in points if isinstance(point, ExternalSettings)]
+    memory_mb = max((request.memory_mb for request in requests if request.memory_mb), default=None)
+    return Needs(max((request.cpus for request in requests), default=1), memory_mb)
 
 
-def _runnable(spec: RunSpec, frozen: dict[str, str], libraries: list[str]) -> ModelSettings:
-    """Return a point's settings for this machine's libraries, and add those that differ to `libraries`."""
+def _runnable_settings(
+    spec: RunSpec, frozen: dict[str, str], libraries: list[str]
+) -> ModelSettings:
+    """Return a point's settings for the installed libraries; append changes to `libraries`."""
     settings = spec.config
     if isinstance(settings, ExternalSettings):
         if settings.frozen not in frozen:
@@ -152,7 +162,7 @@ def _runnable(spec: RunSpec, frozen: dict[str, str], libraries: list[str]) -> Mo
     return settings
 
 
-def _compared(
+def _execute_and_compare(
     ledger: Ledger, executor: Executor, batch: Sequence[tuple[RunSpec, RunRow]]
 ) -> Iterator[tuple[Agreement, RunRow, str]]:
     """Execute a batch, and yield how each of its runs agrees with the stored one."""
@@ -165,18 +175,20 @@ def _compared(
             first_line = item.message.partition("\n")[0]
             yield Agreement.DIFFERENT, row, f"it fails here: {first_line}"
         elif isinstance(item, Segment):
-            for name, text in item.series.items():
+            for name, encoded in item.series.items():
                 values = series[row.run_key].setdefault(name, [])
-                values += [math.nan] * (item.first_step - len(values)) + list(decode_values(text))
+                values += [math.nan] * (item.first_step - len(values)) + list(
+                    decode_values(encoded)
+                )
             if item.is_last:
-                found = _comparison(
+                comparison = _compare_run(
                     ledger, row, item, series.pop(row.run_key), has_series=has_series
                 )
-                agreement, how = verdict_of(found)
-                yield agreement, row, how
+                agreement, explanation = verdict_of(comparison)
+                yield agreement, row, explanation
 
 
-def _comparison(
+def _compare_run(
     ledger: Ledger,
     row: RunRow,
     last: Segment,
@@ -198,16 +210,17 @@ def _comparison(
 
 
 def verdict_of(found: RunComparison) -> tuple[Agreement, str]:
-    """Return the answer for one run, with the first of its worst differences in words."""
+    """Return the agreement of one run, and describe the first of its worst differences."""
     if found.agreement == Agreement.NOT_COMPARED:
         return found.agreement, "it has no metric and no table. Written files are not compared"
-    # A head changes with the last bit of any step, so alone it must not make a run different.
-    measured = [each for each in found.differences if each.part is not Part.HEAD]
+    # A ledger head changes with the last bit of any step, so a different head alone must not make a
+    # run count as different.
+    measured = [difference for difference in found.differences if difference.part is not Part.HEAD]
     if not measured and found.differences:
         return Agreement.EQUAL_WITHIN_ROUNDING, OTHER_STEPS
     if not measured:
         return Agreement.IDENTICAL, ""
-    worst = next((each for each in measured if not each.is_rounding), measured[0])
+    worst = next((difference for difference in measured if not difference.is_rounding), measured[0])
     agreement = Agreement.EQUAL_WITHIN_ROUNDING if worst.is_rounding else Agreement.DIFFERENT
     if worst.part is Part.TABLE:
         return agreement, f"its table {worst.name} differs"

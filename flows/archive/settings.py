@@ -1,9 +1,9 @@
-"""Rewrite a stored experiment for the reviewer's machine. Nothing that its run keys cover changes.
+"""Rewrite a stored experiment for the reviewer's machine. The run keys stay the same.
 
-The settings of the author's machine, such as servers and executors, get their defaults, and the ledger
-becomes SQLite. Paths become those in the archive, the model points to its reduced version (see
-`records.py`), and the author's Python is forgotten. For example, `calibrate.data=/home/ann/shop/sales.csv`
-becomes `calibrate.data=sales.csv`.
+The settings of the author's machine, such as servers and executors, get their defaults, and the
+ledger becomes SQLite. Paths become those in the archive, the model points to its reduced version
+(see `records.py`), and the path of the author's Python is removed. For example,
+`calibrate.data=/home/ann/shop/sales.csv` becomes `calibrate.data=sales.csv`.
 """
 
 from __future__ import annotations
@@ -37,22 +37,24 @@ FILES = {
 """The keys that name files, by section."""
 FOR_READERS = ("binding", "output", "inputs", "requirements")
 IN_THE_LEDGER = ("calibrate", "design", "uncertainty")
-"""The sections whose tables are stored with the experiment."""
+"""The sections whose tables are stored with the experiment in the ledger."""
 IGNORE = re.compile(r""" ('\+*ignore=(?:'"'"'|[^'])*'?|\+*ignore=\S*)""")
-"""Finds the setting `ignore` in a recorded command. Its rules may name files that are left out."""
+"""Matches the setting `ignore` in a recorded command. Its rules may name left-out files."""
 
 
 def named_files(experiment: Experiment) -> list[tuple[str, str, str]]:
     """Return section, key and value of an experiment's settings that name files."""
-    every = (experiment.config, *(point["settings"] for point in experiment.points))
-    return list(dict.fromkeys(found for own in every for found in _files(own)))
+    all_settings = (experiment.config, *(point["settings"] for point in experiment.points))
+    return list(
+        dict.fromkeys(setting for settings in all_settings for setting in _file_settings(settings))
+    )
 
 
 def add_named_files(experiment: Experiment, project: ProjectFiles) -> Iterator[str]:
-    """Add the files that an experiment's settings name. Yield warnings about those left out.
+    """Add the files that an experiment's settings name. Yield warnings about left-out files.
 
     Raises:
-        UserError: a table is excluded whose values are part of the experiment.
+        UserError: a table is excluded, although its values are part of the experiment.
     """
     version = version_of(project.store.workspace, experiment.config)
     for section, key, given in named_files(experiment):
@@ -75,25 +77,29 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
     defaults = {key: ExperimentConfig.model_fields[key].default for key in OF_THE_MACHINE}
     defaults["ledger"] = SqliteLedger(detail=experiment.config["ledger"]["detail"])
 
-    def moved(own: dict[str, Any]) -> dict[str, Any]:
-        values = experiment.config | own
+    def moved(settings: dict[str, Any]) -> dict[str, Any]:
+        values = experiment.config | settings
         changes = {k: v.model_dump(mode="json") for k, v in defaults.items()}
-        changes |= {"workspace": WORKSPACE, **_with_files(own, project)}
+        changes |= {"workspace": WORKSPACE, **_with_archive_paths(settings, project)}
         if "program" in values:
-            changes |= _of_program(values, project, records)
-        changes |= {key: project.paths.removed(own[key]) for key in FOR_READERS if key in own}
+            changes |= _program_settings(values, project, records)
+        changes |= {
+            key: project.paths.removed(settings[key]) for key in FOR_READERS if key in settings
+        }
         if "command" in changes.get("output", ()) and changes.get("ignore") != values.get("ignore"):
             rules = f"ignore={json.dumps(changes['ignore'])}"
-            word = f" {shlex.quote(rules)}" if changes["ignore"] else ""
-            changes["output"]["command"] = IGNORE.sub(lambda _: word, changes["output"]["command"])
-        if inherited := own.get("uncertainty", {}).get("warnings"):
+            argument = f" {shlex.quote(rules)}" if changes["ignore"] else ""
+            changes["output"]["command"] = IGNORE.sub(
+                lambda _: argument, changes["output"]["command"]
+            )
+        if inherited := settings.get("uncertainty", {}).get("warnings"):
             cleaned = project.paths.removed(list(map(records.cleaned_warning, inherited)))
-            changes["uncertainty"] = changes.get("uncertainty", own["uncertainty"]) | {
+            changes["uncertainty"] = changes.get("uncertainty", settings["uncertainty"]) | {
                 "warnings": cleaned
             }
         if trial := (changes.get("binding") or {}).get("trial"):
             trial["failure"] = records.cleaned(trial.get("failure"))
-        return own | {key: value for key, value in changes.items() if key in own}
+        return settings | {key: value for key, value in changes.items() if key in settings}
 
     points = [point | {"settings": moved(point["settings"])} for point in experiment.points]
     points = [
@@ -106,29 +112,33 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
     return Experiment(**experiment.model_dump() | changed)
 
 
-def _files(settings: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
+def _file_settings(settings: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
     """Yield section, key and value of each setting that names a file."""
     for section, keys in FILES.items():
         if isinstance(values := settings.get(section), dict):
             yield from ((section, k, values[k]) for k in keys if isinstance(values.get(k), str))
 
 
-def _with_files(settings: dict[str, Any], project: ProjectFiles) -> dict[str, Any]:
-    """Return the sections that name files, with the names that these have in the archive."""
+def _with_archive_paths(settings: dict[str, Any], project: ProjectFiles) -> dict[str, Any]:
+    """Return the sections that name files, with each path replaced by its archive name."""
     sections: dict[str, Any] = {}
-    for section, key, name in _files(settings):
+    for section, key, name in _file_settings(settings):
         sections.setdefault(section, dict(settings[section]))[key] = project.name_of_setting(name)
     return sections
 
 
-def _of_program(values: dict[str, Any], project: ProjectFiles, records: Records) -> dict[str, Any]:
+def _program_settings(
+    values: dict[str, Any], project: ProjectFiles, records: Records
+) -> dict[str, Any]:
     version = project.store.version(values["frozen"])
     program = values["program"]
     if (parts := parts_of(program)) and parts[0].endswith(".py"):
         file = absolute(parts[0], version.start)
         file = file if file.is_relative_to(version.root) else file.parent.resolve() / file.name
-        inside = os.path.join(project.roots[version.root], os.path.relpath(file, version.root))  # noqa: PTH118
-        program = f"{os.path.normpath(inside)}:{parts[1]}"
+        archive_path = os.path.join(  # noqa: PTH118
+            project.roots[version.root], os.path.relpath(file, version.root)
+        )
+        program = f"{os.path.normpath(archive_path)}:{parts[1]}"
     reduced = records.versions[version.id]
     return {
         "frozen": reduced.id,

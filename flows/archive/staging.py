@@ -1,8 +1,8 @@
 """Fill a temporary folder with the project of an archive and its workspace.
 
-The order in `stage` matters. Files come first, because only when all of them are packed or left out
-is it known which names must be hidden. Texts of runs, versions and the ledger are written after that,
-without those names. The author's project and ledger are only read.
+The order in `stage` matters. Files come first, because the names that must be hidden are known only
+after every file is packed or left out. The text files of runs, the versions and the ledger are
+written after that, without those names. The author's project and ledger are only read.
 """
 
 from __future__ import annotations
@@ -34,57 +34,71 @@ from quorumlab.sim_core.versions.store import VersionStore
 
 
 class Staged(NamedTuple):
-    """What the command must tell the author and the reviewers about the packed project."""
+    """Information about the packed project, for the author and for the reviewers."""
 
     paths: LocalPaths
     lacking: dict[str, str]
-    """What a reviewer needs besides the archive, with the reasons. This goes into the archive."""
+    """The files and plug-ins that the archive lacks, with reasons. This is published."""
     listing: list[str]
-    """The listing and the warnings name private files, so they are only printed for the author."""
+    """Lines that list the files. They name private files, so only the author sees them."""
     warnings: list[str]
+    """Warnings about the files. They name private files, so only the author sees them."""
 
 
 def stage(
     ledger: Ledger, experiments: Sequence[Experiment], target: Path, choices: Choices
 ) -> Staged:
-    """Write what experiments need into a new folder. Pass the latest experiment first.
+    """Write the files and records that experiments need into a new folder.
+
+    Args:
+        ledger: the author's ledger.
+        experiments: the experiments to archive, with the latest first.
+        target: the folder that becomes `project/` in the archive.
+        choices: the paths given with `--include` and `--exclude`.
 
     Raises:
-        UserError: a choice names no file, or the study cannot do without a file that must stay out.
+        UserError: an included or excluded path is not in the project, or the study requires a file
+            that must be left out.
     """
     store = VersionStore(ledger.workspace)
-    study = [(each, ledger.runs_of(each.name)) for each in experiments]
-    every = needs_of(store, study)
-    rows = [row for _, own in study for row in own]
-    source = store.start_of(every[0].version) if every else project_folder().resolve()
+    study = [(experiment, ledger.runs_of(experiment.name)) for experiment in experiments]
+    all_needs = needs_of(store, study)
+    rows = [row for _, experiment_rows in study for row in experiment_rows]
+    source = store.start_of(all_needs[0].version) if all_needs else project_folder().resolve()
     files = files_of_runs(store.workspace, rows)
-    roots = [store.root_of(needs.version) for needs in every]
-    stored = {root / name for root, n in zip(roots, every, strict=True) for name in n.version.files}
+    roots = [store.root_of(needs.version) for needs in all_needs]
+    stored = {
+        root / name for root, n in zip(roots, all_needs, strict=True) for name in n.version.files
+    }
     choices.check([source, *roots], store.workspace, stored | {source / f.name for f in files})
 
     project = ProjectFiles(source, target, store, choices)
-    project.add_versions(every)
-    warnings = [text for each in experiments for text in add_named_files(each, project)]
+    project.add_versions(all_needs)
+    warnings = [text for experiment in experiments for text in add_named_files(experiment, project)]
     project.add_all(choices.included)
     project.add_descriptions()
     folders = {str(Path(file.name).parent) for file in files}  # runs expect to find them
-    public = list(publishable(files, project, every))
+    public = list(publishable(files, project, all_needs))
     outputs = {file.name for file in public}
 
     settings = {text for row in rows for text in texts_in(row.config)}
-    settings |= {project.name_of_setting(n) for each in experiments for *_, n in named_files(each)}
-    names = Names(project, every, settings, outputs | folders)
+    settings |= {
+        project.name_of_setting(n)
+        for experiment in experiments
+        for *_, n in named_files(experiment)
+    }
+    names = Names(project, all_needs, settings, outputs | folders)
     withheld = withheld_tables(rows, files, project, names)
     copy_run_files((file for file in public if file.name not in withheld), project, names)
-    _copy_records(ledger, experiments, project, Records(project, every, names, withheld))
+    _copy_records(ledger, experiments, project, Records(project, all_needs, names, withheld))
 
-    models = sorted({each.config["model"] for each in experiments} - {*MODELS})
+    models = sorted({experiment.config["model"] for experiment in experiments} - {*MODELS})
     plugins = {f"the model {model}": "it is a plug-in. Install its package" for model in models}
     listing = [
         *contents_in_words(project, outputs - withheld),
-        *(f"left out {n}: {why}" for n, why in plugins.items()),
+        *(f"left out {n}: {reason}" for n, reason in plugins.items()),
     ]
-    warnings += doubts_in_words(project, every, names)
+    warnings += doubts_in_words(project, all_needs, names)
     return Staged(project.paths, names.for_reviewers() | plugins, listing, warnings)
 
 
@@ -94,9 +108,9 @@ def _copy_records(
     staged = Workspace(project.target / WORKSPACE)
     staged.folder.mkdir(parents=True, exist_ok=True)
     records.save()
-    moved = [portable(experiment, project, records) for experiment in experiments]
+    portable_experiments = [portable(experiment, project, records) for experiment in experiments]
     target = Ledger(open_engine(staged.database), CheckpointFolder(staged.checkpoints))
     try:
-        copy_experiments(ledger, target, moved, records.cleaned)
+        copy_experiments(ledger, target, portable_experiments, records.cleaned)
     finally:
         target.dispose()

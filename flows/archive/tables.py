@@ -1,9 +1,10 @@
-"""Choose the tables of runs, such as their agents, that an archive may have.
+"""Choose which tables of runs, such as the tables of agents, an archive may contain.
 
-The ledger has the hash of each table, so a cell cannot be cleaned as a printed line can. A table is
-packed whole or not at all. It stays out if a cell has a secret, a local path or a hidden name, or if
-another file with the same rows is left out. It then stays out for all runs, and `records.py` removes
-it from their details, so that `verify` does not report it as lost.
+The ledger stores the hash of each table, so a cell cannot be cleaned like a printed line. A table
+is packed either whole or not at all. It is left out if a cell contains a secret, a local path or a
+hidden name, or if another file with the same rows is left out. The table is then left out for all
+runs, and `records.py` removes it from the runs' details, so that `verify` does not report it as
+lost.
 """
 
 from __future__ import annotations
@@ -29,19 +30,28 @@ PRIVATE_PATH = "it has a path of this machine, or names a file that is left out"
 def withheld_tables(
     rows: Sequence[RunRow], every: Sequence[RunFile], project: ProjectFiles, names: Names
 ) -> set[str]:
-    """Return the files of the tables that stay out for all runs, and note why."""
+    """Return the file names of the tables that are left out for all runs.
+
+    Args:
+        rows: the archived runs.
+        every: all stored files of those runs.
+        project: the project's files. The reason for each table is added to `project.left_out`.
+        names: the paths that the archive shows and hides.
+    """
     outputs = {file.name for file in every} & project.left_out.keys()
     sources: dict[str, set[str]] = {}
     for row in rows:
-        own = descriptions(row.details)
-        for name in own:
-            sources.setdefault(table_file(name, own), set()).update(_other_forms(name, row))
+        tables = descriptions(row.details)
+        for name in tables:
+            sources.setdefault(table_file(name, tables), set()).update(
+                _patterns_of_copies(name, row)
+            )
     for name, stored in every:
         if name not in sources or name in project.left_out:
             continue
         if project.choices.includes(project.source / name):
             continue
-        text = _texts_in(stored)
+        text = _strings_as_assignments(stored)
         if any(PurePath(output).match(form) for output in outputs for form in sources[name]):
             project.left_out[name] = COPIED
         elif is_secret("", text.encode()):
@@ -51,7 +61,7 @@ def withheld_tables(
     return sources.keys() & project.left_out.keys()
 
 
-def _other_forms(table: str, row: RunRow) -> list[str]:
+def _patterns_of_copies(table: str, row: RunRow) -> list[str]:
     """Return patterns for the other files of a run that may have the rows of a table."""
     patterns = [f"*table.{table.rpartition('.')[2]}.csv"]
     if table.endswith("agents"):
@@ -63,11 +73,11 @@ def _other_forms(table: str, row: RunRow) -> list[str]:
     return patterns
 
 
-def _texts_in(file: StoredFile) -> str:
-    """Return each different text of a table in a line, as if it were assigned to its column."""
-    with pq.ParquetFile(file.source()) as opened:
-        table = opened.read(
-            [each.name for each in opened.schema_arrow if "string" in str(each.type)]
+def _strings_as_assignments(file: StoredFile) -> str:
+    """Return each distinct string of a table on a separate line, as `column = 'value'`."""
+    with pq.ParquetFile(file.source()) as parquet_file:
+        table = parquet_file.read(
+            [field.name for field in parquet_file.schema_arrow if "string" in str(field.type)]
         )
     return "\n".join(
         f"{name} = {value!r}"
