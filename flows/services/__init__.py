@@ -1,23 +1,27 @@
 """Start, find and stop the services of a workspace.
 
-Prefect needs a server, and users want pages. There are two ways to get them:
+Prefect needs a server, and users want web interfaces. There are two ways to start them:
 
-- `quorumlab up` starts five lasting services: Prefect's server, Prefect's worker, MLflow's server, the
-  dashboard, and a Ray that experiments share. They run until `quorumlab down`.
-- Without `up`, a command starts a *temporary* Prefect server, which ends with the command. It uses the
-  workspace's database, so a later `up` shows the command's flow run too.
+- `quorumlab up` starts five background services: Prefect's server, Prefect's worker, MLflow's
+  server, the dashboard, and a Ray instance that experiments share. They run until `quorumlab down`.
+- Without `up`, a command starts a *temporary* Prefect server, which ends with the command. That
+  server uses the workspace's database, so a later `up` shows the command's flow run too.
 
-All listen on localhost only. Prefect's server has a password, and Ray a token, because every user of a
-machine can connect there, and both execute what they are given.
+All services listen on localhost only. Prefect's server has a password, and Ray has a token, because
+every user of a machine can connect to localhost, and both services execute the code that is
+submitted to them.
 
-    start_stop.py           `up` and `down`: what starts in which order
+    start_stop.py           `up` and `down`: the order in which services start
     processes.py            `services.json`, through which later commands find the services
     ray_service.py          keeps the shared Ray running
-    register.py             registers the deployments: ours, and those of `project_deployments.py`
-    plain_forms.py          simplifies their forms
-    missed_runs.py          skips what schedules had planned while the services were down
+    register.py             registers quorumlab's deployments and the project's deployments
+    project_deployments.py  finds and checks the project's deployments
+    plain_forms.py          simplifies the forms of quorumlab's deployments
+    missed_runs.py          skips scheduled flow runs that were due while the services were down
     heartbeats.py           lets the server notice a flow run whose process has died
-    prefect_server.py       chooses the server for a command; `temporary_server.py` is its process
-    prefect_database.py     the server's database; `server_process.py` makes it wait for SQLite's lock
+    prefect_server.py       chooses the Prefect server for a command
+    temporary_server.py     the process of a temporary Prefect server
+    prefect_database.py     the database of Prefect's server
+    server_process.py       makes Prefect's server wait for SQLite's write lock
     mlflow_pages.py         links to an experiment's pages in MLflow
 """

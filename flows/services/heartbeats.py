@@ -1,11 +1,12 @@
 """Let Prefect's server mark flow runs of quorumlab as crashed when their process is gone.
 
-A killed process cannot report its end. Its flow run would stay "Running", and keep its concurrency slot.
-So each flow run sends an event every 30 seconds, and an automation on the server marks it as crashed
-after 90 seconds of silence. That frees the slot, and `quorumlab reconcile` schedules the work again.
+A killed process cannot report its end. Its flow run would stay "Running", and keep its concurrency
+slot. So each flow run sends an event every 30 seconds, and an automation on the server marks the
+flow run as crashed after 90 seconds of silence. That frees the slot, and `quorumlab reconcile`
+schedules the work again.
 
-Prefect's own heartbeats do not serve: all flows on a server send them, at intervals that each process
-chooses.
+Prefect's built-in heartbeats are unsuitable: all flows on a server send them, at intervals that
+each process chooses.
 """
 
 from __future__ import annotations
@@ -33,8 +34,9 @@ ENDS = {f"prefect.flow-run.{end}" for end in ("Completed", "Failed", "Cancelled"
 
 @contextmanager
 def heartbeats() -> Iterator[None]:
-    """Tell the server that the current flow run is alive while the block lasts."""
-    if flow_run.id is None:  # `flow.fn` is called, and an event would start a server of Prefect's
+    """Send heartbeats for the current flow run until the `with` block ends."""
+    # `flow.fn` was called directly. Emitting an event would make Prefect start a server.
+    if flow_run.id is None:
         yield
         return
     resource = {"prefect.resource.id": f"prefect.flow-run.{flow_run.id}"}
@@ -59,7 +61,8 @@ def heartbeats() -> Iterator[None]:
 def register_crash_detection() -> None:
     """Create or replace the automation that waits for three missed heartbeats.
 
-    It serves all workspaces of a server. One with the same trigger stays, with what users added to it.
+    The automation serves all workspaces of a server. An existing automation with the same trigger
+    is kept, including any changes that users made to it.
     """
     silence = timedelta(seconds=3 * HEARTBEAT_SECONDS)
     trigger = EventTrigger(
@@ -75,9 +78,9 @@ def register_crash_detection() -> None:
     action = ChangeFlowRunState(state=StateType.CRASHED, message=message)
     automation = AutomationCore(name=AUTOMATION, trigger=trigger, actions=[action])
     with get_client(sync_client=True) as client:
-        found = client.read_automations_by_name(AUTOMATION)
-        if any(known.trigger.model_dump() == trigger.model_dump() for known in found):
+        automations = client.read_automations_by_name(AUTOMATION)
+        if any(existing.trigger.model_dump() == trigger.model_dump() for existing in automations):
             return
-        for known in found:
-            client.delete_automation(known.id)
+        for existing in automations:
+            client.delete_automation(existing.id)
         client.create_automation(automation)

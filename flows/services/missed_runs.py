@@ -1,8 +1,9 @@
 """Skip the scheduled flow runs that were due while Prefect's worker was not running.
 
-That worker starts late runs of any age. After downtime, every schedule would thus start at once, and a
-benchmark would measure a busy machine. A flow cannot decide this itself, because it cannot tell downtime
-from waiting in a queue. So such runs are cancelled when the deployments are registered.
+Prefect's worker starts overdue flow runs regardless of their age. After downtime, every schedule
+would thus start at once, and a benchmark would measure a busy machine. A flow cannot decide this
+itself, because it cannot distinguish downtime from waiting in a queue. Missed runs are therefore
+cancelled when the deployments are registered.
 """
 
 from __future__ import annotations
@@ -19,14 +20,17 @@ SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
 
 
 def skip_missed_runs(pool: str) -> int:
-    """Cancel what schedules have planned for a work pool without workers, and return how many runs.
+    """Cancel the scheduled flow runs that a work pool missed, and return their number.
 
-    Runs that a user has started stay, and so do those that Prefect's worker has seen and left waiting.
+    Flow runs that a user started are kept. So are flow runs that Prefect's worker has seen and left
+    waiting.
     """
     with get_client(sync_client=True) as client:
         workers = client.read_workers_for_work_pool(pool)
-        beats = [worker.last_heartbeat_time for worker in workers if worker.last_heartbeat_time]
-        due = {"after_": max(beats, default=None), "before_": datetime.now(UTC) - MAX_DELAY}
+        heartbeats = [
+            worker.last_heartbeat_time for worker in workers if worker.last_heartbeat_time
+        ]
+        due = {"after_": max(heartbeats, default=None), "before_": datetime.now(UTC) - MAX_DELAY}
         in_pool = WorkPoolFilter.model_validate({"name": {"any_": [pool]}})
         missed = FlowRunFilter.model_validate(
             {

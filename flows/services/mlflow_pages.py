@@ -1,4 +1,4 @@
-"""Tell users where an experiment is in MLflow."""
+"""Build links to an experiment's pages in MLflow."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ LINK_SECONDS = 1.0
 
 
 def _login() -> dict[str, str]:
-    """Return the header with which MLflow's own client would log in, given its variables."""
+    """Return the authorization header that MLflow's client would build from the environment."""
     user, password = (
         os.environ.get(f"MLFLOW_TRACKING_{name}") for name in ("USERNAME", "PASSWORD")
     )
@@ -48,10 +48,10 @@ def _login() -> dict[str, str]:
 
 
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
-    """Return the pages of an experiment by title; none without an MLflow server.
+    """Return the URLs of an experiment's pages by title; empty without an MLflow server.
 
-    The server comes from `tracking.uri`, MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL if
-    browsers reach it at another address.
+    The server comes from `tracking.uri`, MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL
+    if browsers reach the server at a different address.
 
     Raises:
         ServiceUnavailable: the server does not answer.
@@ -60,29 +60,35 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
         experiment = ledger.experiment(name)
         if experiment is None:
             return {}
-        named = experiment.config.get("tracking", {}).get("uri")
-        named = named or os.environ.get("MLFLOW_TRACKING_URI", "")
-        server = named if named.startswith("http") else address_of(workspace, MLFLOW)
+        configured_uri = experiment.config.get("tracking", {}).get("uri")
+        configured_uri = configured_uri or os.environ.get("MLFLOW_TRACKING_URI", "")
+        server = (
+            configured_uri if configured_uri.startswith("http") else address_of(workspace, MLFLOW)
+        )
         if server is None:
             return {}
         mark = Owner(ledger, experiment, place.folder).mark
-    wanted = runs_filter(name, mark)
-    runs = _search_points(server, wanted)
+    search_filter = runs_filter(name, mark)
+    runs = _search_points(server, search_filter)
     if not runs:
         return {}
-    number = runs[0]["info"]["experiment_id"]
-    page = _pages_of(server)
-    # A program's runs may each have a copy of the points. The last is the latest.
+    experiment_id = runs[0]["info"]["experiment_id"]
+    ui_url = _ui_base_url(server)
+    # If a user's program started several MLflow runs, each may contain a copy of the points. The
+    # last copy is the latest.
     parents = [_tag(run, PARENT) for run in runs]
-    ids = [run["info"]["run_id"] for run in runs if _tag(run, PARENT) == parents[-1]]
-    listed = f"runs/{parents[-1]}?" if parents[-1] else f"runs?searchFilter={quote(wanted)}&"
+    run_ids = [run["info"]["run_id"] for run in runs if _tag(run, PARENT) == parents[-1]]
+    list_path = (
+        f"runs/{parents[-1]}?" if parents[-1] else f"runs?searchFilter={quote(search_filter)}&"
+    )
     return {
-        ALL_POINTS: f"{page}/experiments/{number}/{listed}{ONLY_TRAINING}",
-        "Points side by side in MLflow": page.removesuffix("#") + comparison_page(number, ids),
+        ALL_POINTS: f"{ui_url}/experiments/{experiment_id}/{list_path}{ONLY_TRAINING}",
+        "Points side by side in MLflow": ui_url.removesuffix("#")
+        + comparison_page(experiment_id, run_ids),
     }
 
 
-def _search_points(server: str, wanted: str) -> list[dict[str, Any]]:
+def _search_points(server: str, search_filter: str) -> list[dict[str, Any]]:
     """Return the first points that match a filter, from whichever MLflow experiment has them."""
     import httpx
 
@@ -90,15 +96,15 @@ def _search_points(server: str, wanted: str) -> list[dict[str, Any]]:
     try:
         with httpx.Client(base_url=base_url, timeout=ANSWER_SECONDS, headers=_login()) as http:
             for experiment_ids in _experiment_ids(http):
-                question = {
+                request = {
                     "experiment_ids": experiment_ids,
-                    "filter": f"{wanted} AND tags.`quorumlab.kind` = 'point'",
+                    "filter": f"{search_filter} AND tags.`quorumlab.kind` = 'point'",
                     "order_by": ["attributes.start_time"],
                     "max_results": MAX_COMPARED,
                 }
-                answer = http.post("runs/search", json=question).raise_for_status().json()
-                if answer.get("runs"):
-                    return list(answer["runs"])
+                response = http.post("runs/search", json=request).raise_for_status().json()
+                if response.get("runs"):
+                    return list(response["runs"])
     except httpx.HTTPError as error:
         raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
     return []
@@ -106,14 +112,14 @@ def _search_points(server: str, wanted: str) -> list[dict[str, Any]]:
 
 def _experiment_ids(http: httpx.Client) -> Iterator[list[str]]:
     """Yield the IDs of a server's experiments, one page at a time. MLflow omits empty lists."""
-    question: dict[str, object] = {"max_results": EXPERIMENTS_PER_PAGE}
+    request: dict[str, object] = {"max_results": EXPERIMENTS_PER_PAGE}
     while True:
-        page = http.post("experiments/search", json=question).raise_for_status().json()
+        page = http.post("experiments/search", json=request).raise_for_status().json()
         if experiments := page.get("experiments"):
             yield [experiment["experiment_id"] for experiment in experiments]
         if not page.get("next_page_token"):
             return
-        question["page_token"] = page["next_page_token"]
+        request["page_token"] = page["next_page_token"]
 
 
 def _tag(run: dict[str, Any], key: str) -> str | None:
@@ -123,7 +129,8 @@ def _tag(run: dict[str, Any], key: str) -> str | None:
 def live_link(session: Session) -> str | None:
     """Return the page on which an experiment's runs will appear; None without a server.
 
-    The first experiment of a study or a model has no page yet, and gets the list that will lead to it.
+    The first experiment of a study or a model has no page yet. The link then leads to MLflow's list
+    of experiments, filtered by the name under which the page will appear.
     """
     tracking = session.config.tracking
     workspace = session.workspace.folder
@@ -136,32 +143,35 @@ def live_link(session: Session) -> str | None:
     import httpx
 
     title = group_names(session.experiment())[0]
-    page = _pages_of(server)
+    ui_url = _ui_base_url(server)
     caller = tracking.caller
     if caller is not None:
         if caller.experiment_id.isdigit():
-            return f"{page}/experiments/{caller.experiment_id}/runs?{ONLY_TRAINING}"
+            return f"{ui_url}/experiments/{caller.experiment_id}/runs?{ONLY_TRAINING}"
         title = caller.experiment_name or title
     address = f"{server.rstrip('/')}/api/2.0/mlflow/experiments/get-by-name"
     try:
-        found = httpx.get(
+        response = httpx.get(
             address, params={"experiment_name": title}, headers=_login(), timeout=LINK_SECONDS
         )
-        number = int(found.raise_for_status().json()["experiment"]["experiment_id"])
-    except (httpx.HTTPError, ValueError, KeyError):  # publishing says so if the server is away
-        return f"{page}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
-    wanted = quote(runs_filter(session.name, None))
-    return f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&searchFilter={wanted}"
+        experiment_id = int(response.raise_for_status().json()["experiment"]["experiment_id"])
+    except (httpx.HTTPError, ValueError, KeyError):  # publishing reports an unreachable server
+        return f"{ui_url}/experiments?{ONLY_TRAINING}&experimentSearchFilter={quote(title)}"
+    search_filter = quote(runs_filter(session.name, None))
+    return f"{ui_url}/experiments/{experiment_id}/runs?{ONLY_TRAINING}&searchFilter={search_filter}"
 
 
 def store_passed_over(config: ExperimentConfig) -> str | None:
-    """Return a warning if the caller has chosen a store, and it is not the workspace's that is used."""
+    """Return a warning if results go to the workspace's MLflow instead of the caller's store."""
     store = config.tracking.passed_over
     workspace = config.workspace.expanduser().absolute()
     if not store:
         return None
-    own = tracking_address(config.tracking, workspace), address_of(workspace, MLFLOW)
-    if store.replace("//localhost:", "//127.0.0.1:").rstrip("/") in own:
+    workspace_addresses = (
+        tracking_address(config.tracking, workspace),
+        address_of(workspace, MLFLOW),
+    )
+    if store.replace("//localhost:", "//127.0.0.1:").rstrip("/") in workspace_addresses:
         return None
     return (
         f"The results go to the workspace's own MLflow, and not to {store}, which you have chosen. "
@@ -169,6 +179,6 @@ def store_passed_over(config: ExperimentConfig) -> str | None:
     )
 
 
-def _pages_of(server: str) -> str:
+def _ui_base_url(server: str) -> str:
     public = urlsplit(os.environ.get("MLFLOW_UI_URL", server))
     return public._replace(netloc=public.netloc.rpartition("@")[2]).geturl().rstrip("/") + "/#"

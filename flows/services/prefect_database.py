@@ -1,4 +1,4 @@
-"""The database of a workspace's Prefect server: where it is, and whether it needs Prefect's migrations."""
+"""Locate the database of a workspace's Prefect server, and check whether it needs migrations."""
 
 from __future__ import annotations
 
@@ -19,20 +19,21 @@ LOG = logging.getLogger("quorumlab.experiment")
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 SQLITE = "sqlite+aiosqlite:///"
 TEMPLATE = Path(sys.prefix) / "prefect.db"
-"""Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
+"""An empty database that `make` creates in advance, as Prefect's hundred migrations take 12 s."""
 
 
 def database_of(workspace: Path) -> str:
-    """Return the URL of the database of a workspace's server, or of the one that the user names."""
-    own = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
-    return os.environ.get(DATABASE_URL) or own
+    """Return the URL of the Prefect database: the user's setting, or the workspace's file."""
+    default_url = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
+    return os.environ.get(DATABASE_URL) or default_url
 
 
 def prepare_database(workspace: Path) -> str:
-    """Provide the database of a workspace's server, or the one that the user names; return its URL.
+    """Create the Prefect database from a template if necessary, and return its URL.
 
-    Give it to the server alone. From the environment, a server that Prefect starts for a user's own
-    flow would inherit it, and serve the workspace's deployments without a password.
+    The database is the workspace's file, unless the user has configured a different URL. Pass the
+    URL to the server process only. If it were in the environment, a server that Prefect starts for
+    a user's flow would inherit it, and would serve the workspace's deployments without a password.
     """
     url = database_of(workspace)
     if url.startswith(f"{SQLITE}/"):
@@ -41,7 +42,7 @@ def prepare_database(workspace: Path) -> str:
 
 
 def provide_database(database: Path) -> None:
-    """Copy Prefect's empty database to a new workspace. Without a copy, Prefect creates its own."""
+    """Copy the empty template database to a new workspace. Without one, Prefect creates it."""
     template = TEMPLATE if TEMPLATE.exists() else kept_template("prefect")
     if database.exists() or not template.exists():
         return
@@ -57,23 +58,23 @@ def provide_database(database: Path) -> None:
 def is_migrated(database: Path) -> bool:
     """Return whether a SQLite file is known to have the newest schema of the installed Prefect.
 
-    To find that out itself, Prefect would load all its migrations at each start.
+    Prefect's check of the schema would load all migrations at every start.
     """
     try:
-        return _revision_of(database) == _newest_revision().read_text("utf-8")
-    except (OSError, sqlite3.Error):  # nothing is known, so Prefect looks for itself
+        return _revision_of(database) == _newest_revision_file().read_text("utf-8")
+    except (OSError, sqlite3.Error):  # the revision is unknown, so let Prefect check it
         return False
 
 
 def note_migration(database: Path) -> None:
     """Remember the revision of a SQLite file that the installed Prefect has just migrated."""
     try:
-        write_whole(_newest_revision(), _revision_of(database))
+        write_whole(_newest_revision_file(), _revision_of(database))
     except (OSError, sqlite3.Error, QuorumlabError) as error:
         LOG.info("the next server checks the schema of its database again: %s", error)
 
 
-def _newest_revision() -> Path:
+def _newest_revision_file() -> Path:
     return kept_template("prefect").with_suffix(".revision")
 
 

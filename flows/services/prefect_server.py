@@ -1,20 +1,22 @@
 """Choose the Prefect server for a command, and start a temporary one if there is none.
 
-The first of these is used: the server that PREFECT_API_URL names, the one from `quorumlab up`, the one
-of the user's Prefect profile if it answers, or a temporary one.
+The first available server is used, in this order: the server in PREFECT_API_URL, the server of
+`quorumlab up`, the server in the user's Prefect profile if it responds, and a temporary server.
 
-Prefect would start a temporary server itself, but without a password, and only when the flow begins.
-Its start takes seconds, so ours starts in stages, while the command does other work:
+Prefect would start a temporary server itself, but without a password, and only when the flow
+begins. Starting a server takes seconds, so quorumlab starts its server in stages, while the command
+does other work:
 
-1. `build_server`, at the start of the command, starts the process. It builds Prefect's application,
-   and writes nothing, because a command that refuses its settings must leave no file.
-2. `begin_server`, once the settings are checked, lets it open the workspace's database and its port.
-3. `use_server` looks at the profile, and drops the temporary server if the profile's answers.
-4. `logged_in` gives Prefect's client the address and the password, and `expect_server` waits until the
-   server answers.
+1. `build_server`, at the start of the command, starts the process. The process builds Prefect's
+   application but writes nothing, because a command with invalid settings must not create any file.
+2. `begin_server`, once the settings are checked, lets the server open the workspace's database and
+   its port.
+3. `use_server` reads the profile, and drops the temporary server if the profile's server responds.
+4. `logged_in` gives Prefect's client the address and the password, and `expect_server` waits until
+   the server answers.
 
-`temporary_server.py` is the other process. It ends when its connection to the command closes, so even a
-killed command leaves no server behind.
+`temporary_server.py` is the server's process. That process ends when its connection to the command
+closes, so even a killed command leaves no server behind.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ STOP_SECONDS = 10.0
 ANSWER_SECONDS = 10.0
 WITHOUT_BLOCKS = {
     "PREFECT_SERVER_REGISTER_BLOCKS_ON_START": "false",
-    "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",  # or `up` would skip it too
+    "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",  # or `up` would skip them too
 }
 """Only Prefect's UI needs the types of blocks, and registering them takes a second."""
 WITHOUT_UPKEEP = {
@@ -71,19 +73,20 @@ WITHOUT_UPKEEP = {
         "REPOSSESSOR",
     )
 }
-"""These services watch Prefect's workers and deployed runs. Its own temporary server omits them too."""
+"""Turns off the monitoring of workers and deployed runs, as Prefect's temporary server does."""
 FOR_ONE_COMMAND = {
     "PREFECT_SERVER_SERVICES_SCHEDULER_ENABLED": "false",
     "PREFECT_SERVER_SERVICES_LATE_RUNS_ENABLED": "false",
     "PREFECT_SERVER_UI_ENABLED": "false",
 }
-"""Schedules and pages are for the server of `quorumlab up`."""
+"""Turns off schedules and the web UI, which only the server of `quorumlab up` needs."""
 
 
 def access_settings(port: int, password: str) -> dict[str, str]:
     """Return the settings that keep other users and other websites out of a server.
 
-    Every user of a machine can connect to localhost, and Prefect's worker runs what the database names.
+    Every user of a machine can connect to localhost, and Prefect's worker executes any code that
+    the database refers to.
     """
     return {
         "PREFECT_SERVER_API_AUTH_STRING": password,
@@ -93,15 +96,16 @@ def access_settings(port: int, password: str) -> dict[str, str]:
 
 
 class TemporaryServer(ChildProcess):
-    """A Prefect server that ends with this process, however that ends."""
+    """A Prefect server that stops when this process ends, even if this process is killed."""
 
     def __init__(self, database: Path | str) -> None:
-        """Start its process with a new password, for a SQLite file or for the database at a URL.
+        """Start the server's process with a new password, for a SQLite file or a database URL.
 
-        It builds Prefect's application, and writes nothing until `open` or `await_answer` is called.
+        The process builds Prefect's application, and writes nothing until `open` or `await_answer`
+        is called.
         """
-        with socket.create_server((HOST, 0)) as free:
-            port = free.getsockname()[1]
+        with socket.create_server((HOST, 0)) as probe:
+            port = probe.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
         self.password = random_password()
         self.database = f"{SQLITE}{database}" if isinstance(database, Path) else database
@@ -109,10 +113,11 @@ class TemporaryServer(ChildProcess):
         self.is_open = False
         self._is_new = False
         self._migrates = False
-        chosen = access_settings(port, self.password) | {DATABASE_URL: self.database}
-        usual = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
-        # The user's variables may replace the usual settings, but not the password or the database.
-        environment = usual | os.environ | FOR_ONE_COMMAND | chosen
+        required = access_settings(port, self.password) | {DATABASE_URL: self.database}
+        defaults = SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP
+        # The user's environment variables may override the defaults, but not the password or the
+        # database.
+        environment = defaults | os.environ | FOR_ONE_COMMAND | required
         super().__init__(PROGRAM, HOST, str(port), environment=environment)
         atexit.register(self.stop)
 
@@ -120,22 +125,22 @@ class TemporaryServer(ChildProcess):
         """Let the server open its database and its port."""
         if self.is_open:
             return
-        file = self._file()
+        file = self._database_file()
         self.is_open = True
         self._is_new = file is not None and not file.exists()
         self._migrates = file is None or not is_migrated(file)
-        with suppress(OSError):  # `await_answer` says why it has ended
+        with suppress(OSError):  # `await_answer` reports why the server has ended
             self.connection.send(self._migrates)
 
     def await_answer(self) -> str | None:
         """Wait until the server answers. Return the reason if it never does."""
         self.open()
-        end = time.monotonic() + START_SECONDS
+        deadline = time.monotonic() + START_SECONDS
         while self.exit_code is None:
-            reason = _failure(self.url)
+            reason = _health_failure(self.url)
             if reason is None:
-                self._spare_later_servers()
-            if reason is None or time.monotonic() > end:
+                self._cache_migrations()
+            if reason is None or time.monotonic() > deadline:
                 return reason
             self.wait(POLL_SECONDS)
         self.wait(STOP_SECONDS)
@@ -147,19 +152,19 @@ class TemporaryServer(ChildProcess):
         return (errors or [f"exit code {self.exit_code}"])[-1].strip()
 
     def stop(self) -> None:
-        """Stop the server. One that has opened its database gets time to close it."""
+        """Stop the server. If it has opened its database, it gets time to close the database."""
         self.hang_up()
         self.wait(STOP_SECONDS if self.is_open else 0)
         self.close()
         atexit.unregister(self.stop)
 
-    def _file(self) -> Path | None:
+    def _database_file(self) -> Path | None:
         file = Path(self.database.removeprefix(SQLITE))
         return file if file.is_absolute() else None
 
-    def _spare_later_servers(self) -> None:
-        """Keep what Prefect's migrations have found or made, so that later servers can skip them."""
-        file = self._file()
+    def _cache_migrations(self) -> None:
+        """Cache the result of Prefect's migrations, so that later servers can skip them."""
+        file = self._database_file()
         if self._migrates and file is not None and file.is_file():
             note_migration(file)
             if self._is_new:
@@ -172,13 +177,13 @@ _own: list[TemporaryServer] = []
 
 
 def build_server(workspace: Path) -> None:
-    """Start the process of the temporary server that a workspace will need, if any. It writes nothing."""
+    """Start the temporary server's process if the workspace needs one. Nothing is written."""
     if not (_own or os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT)):
         _own.append(TemporaryServer(database_of(workspace)))
 
 
 def begin_server(workspace: Path) -> None:
-    """Choose the server that is up for a workspace, or begin to start a temporary one."""
+    """Use the workspace's running server, or let a temporary server open its database and port."""
     if _own and _own[0].is_open:
         return
     use_services(workspace)
@@ -192,7 +197,7 @@ def begin_server(workspace: Path) -> None:
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
-    """Settle on the server from `begin_server`, or on the profile's server if it answers."""
+    """Switch to the profile's server if it responds; otherwise keep `begin_server`'s choice."""
     from prefect.context import refresh_global_settings_context
     from prefect.settings import get_current_settings
 
@@ -215,9 +220,10 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
 
 @contextmanager
 def logged_in() -> Iterator[None]:
-    """Give Prefect the address and password of the temporary server, if any, while the block lasts.
+    """Give Prefect the temporary server's address and password, if any, inside the block.
 
-    They stay out of the environment, which models and Ray inherit, and which a notebook keeps.
+    The address and the password are kept out of the environment, which models and Ray inherit, and
+    which a notebook keeps.
     """
     from prefect.context import _temporary_global_settings_context, get_settings_context
     from prefect.settings import temporary_settings
@@ -243,21 +249,24 @@ def expect_server() -> None:
     """Return when Prefect's server answers; wait for a temporary one that is starting.
 
     Raises:
-        ServiceUnavailable: it does not answer.
+        ServiceUnavailable: the server does not respond.
     """
     from prefect.settings import get_current_settings
 
     url = get_current_settings().api.url
-    if not url:  # a user's flow, for which Prefect has started one
+    if not url:  # this is a user's flow, for which Prefect has started a server
         return
-    own = next((server for server in _own if server.url == url), None)
-    reason = own.await_answer() if own else _client_failure(url)
+    temporary = next((server for server in _own if server.url == url), None)
+    reason = temporary.await_answer() if temporary else _client_failure(url)
     if reason:
         raise PrefectUnreachable(place=without_logins(url), reason=shortened(reason, 400))
 
 
 def _client_failure(url: str) -> str | None:
-    """Return why Prefect's client, with its certificates, key and headers, gets no answer; or None."""
+    """Return why Prefect's client gets no response, or None if the server responds.
+
+    The request uses the client's certificates, API key and headers.
+    """
     import httpx
     from prefect.client.orchestration import get_client
     from prefect.settings import PREFECT_API_URL, PREFECT_CLIENT_MAX_RETRIES, temporary_settings
@@ -268,20 +277,20 @@ def _client_failure(url: str) -> str | None:
             get_client({"timeout": ANSWER_SECONDS}, sync_client=True) as client,
         ):
             error = client.api_healthcheck()
-    except (OSError, httpx.InvalidURL) as unusable:  # such as a missing file of certificates
-        error = unusable
+    except (OSError, httpx.InvalidURL) as setup_error:  # such as a missing certificate file
+        error = setup_error
     if isinstance(error, httpx.HTTPStatusError):
         return f"status {error.response.status_code}"
     return None if error is None else without_logins(str(error)) or type(error).__name__
 
 
-def _failure(url: str) -> str | None:
+def _health_failure(url: str) -> str | None:
     """Return why a temporary server does not answer yet, or None if it does."""
     import httpx
 
     is_encrypted = url.startswith("https:")  # reading certificates takes 60 ms
     try:
-        answer = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)
+        response = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)
     except (httpx.HTTPError, httpx.InvalidURL) as error:
         return str(error) or type(error).__name__
-    return None if answer.is_success else f"status {answer.status_code}"
+    return None if response.is_success else f"status {response.status_code}"

@@ -1,9 +1,10 @@
 """The processes that serve one workspace, as its `services.json` lists them.
 
-`up` ends while its services go on, so this file is how later commands find and stop them. The file can
-outlive them, as after a reboot, and their process ids may then belong to other programs. So a `Service`
-counts as running only if its process also has the recorded start time. The children of a dead service are
-known by its session and by the variable `MARKER`.
+`up` exits while the services keep running, so later commands use `services.json` to find and stop
+them. The file can outlive the services, for example after a reboot, and their process IDs may then
+belong to other programs. A `Service` therefore counts as running only if its process also has the
+recorded start time. The children of a dead service are identified by the service's session ID and
+by the environment variable `MARKER`.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ class Service:
     name: str
     pid: int
     began: float
-    """Its `start_time`, because process ids are reused."""
+    """The `start_time` of the process, which is recorded because process IDs are reused."""
     address: str
     health: str
     log: str
@@ -59,9 +60,9 @@ class Service:
     def process(self) -> psutil.Process | None:
         """The process; None if it has ended."""
         try:
-            found = psutil.Process(self.pid)
-            is_same = start_time(found) == self.began
-            return found if is_same and found.status() != psutil.STATUS_ZOMBIE else None
+            candidate = psutil.Process(self.pid)
+            is_same = start_time(candidate) == self.began
+            return candidate if is_same and candidate.status() != psutil.STATUS_ZOMBIE else None
         except psutil.NoSuchProcess:
             return None
 
@@ -75,9 +76,10 @@ class Service:
 
 
 def start_time(process: psutil.Process) -> float:
-    """Return when a process started, in a way that setting the clock does not change.
+    """Return a process's start time, in a form that is unaffected by changes of the clock.
 
-    Linux counts from the boot. macOS keeps the time itself, and moves that of the boot instead.
+    Linux stores the start time relative to the boot time. macOS stores the absolute start time, and
+    adjusts the boot time instead.
     """
     return round(process.create_time() - (0 if psutil.MACOS else psutil.boot_time()), 2)
 
@@ -85,7 +87,7 @@ def start_time(process: psutil.Process) -> float:
 def read_services(folder: Path) -> list[Service]:
     """Return the services that were started for a workspace, including stopped ones.
 
-    A copy of a workspace has the list of its original, whose services are left out.
+    A copy of a workspace contains the original workspace's list. Those services are omitted.
 
     Raises:
         UserError: the list is damaged.
@@ -103,9 +105,9 @@ def read_services(folder: Path) -> list[Service]:
 
 def _serves_another(service: Service, folder: Path) -> bool:
     """Return whether a service was started for a workspace that still exists elsewhere."""
-    other = Path(service.log).parent.parent / RECORD
+    original_record = Path(service.log).parent.parent / RECORD
     try:
-        return other.is_absolute() and not other.samefile(folder / RECORD)
+        return original_record.is_absolute() and not original_record.samefile(folder / RECORD)
     except (FileNotFoundError, NotADirectoryError):  # the workspace has moved
         return False
     except PermissionError:
@@ -120,8 +122,8 @@ def write_services(workspace: Workspace, services: Iterable[Service]) -> None:
 
 def address_of(folder: Path, name: str) -> str | None:
     """Return the address of a workspace's service; None if it is not running."""
-    found = (s for s in read_services(folder) if s.name == name and s.process is not None)
-    return next((service.address for service in found), None)
+    running = (s for s in read_services(folder) if s.name == name and s.process is not None)
+    return next((service.address for service in running), None)
 
 
 def use_services(folder: Path) -> None:
@@ -139,7 +141,7 @@ def password_of(folder: Path) -> str | None:
     """Return NAME:PASSWORD of a workspace's Prefect server; None if it has none yet.
 
     Raises:
-        UserError: this user cannot read it.
+        UserError: the password file cannot be read.
     """
     try:
         return (folder / LOGIN_FILE).read_text("utf-8").strip()
@@ -158,9 +160,9 @@ def random_password() -> str:
 
 def new_password(folder: Path) -> str:
     """Create a password in a file that only its owner can read."""
-    text = random_password()
-    write_secret(folder / LOGIN_FILE, text)
-    return text
+    password = random_password()
+    write_secret(folder / LOGIN_FILE, password)
+    return password
 
 
 def write_secret(path: Path, text: str) -> None:
@@ -173,7 +175,8 @@ def write_secret(path: Path, text: str) -> None:
 def is_free(port: int) -> bool:
     """Return whether no process listens on a port of localhost."""
     with socket.socket() as probe:
-        # As servers do. Otherwise a port would seem taken for a while after its server has stopped.
+        # Servers set this option too. Without it, a port would appear to be in use for a while
+        # after its server has stopped.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind((HOST, port))
@@ -186,7 +189,7 @@ def free_port(first: int, taken: Iterable[int] = ()) -> int:
     """Return the first free port from `first` on that is not among `taken`.
 
     Raises:
-        ServiceUnavailable: there is none.
+        ServiceUnavailable: no port is free.
     """
     for port in range(first, first + MAX_PORTS):
         if port not in taken and is_free(port):
@@ -195,12 +198,12 @@ def free_port(first: int, taken: Iterable[int] = ()) -> int:
 
 
 def silence_of(url: str) -> str | None:
-    """Return why a server does not answer with success; None if it does."""
+    """Return why a request to a URL fails; None if the server responds with a success status."""
     import httpx
 
     try:
-        with httpx.stream("GET", url, timeout=ANSWER_SECONDS) as answer:
-            answer.raise_for_status()
+        with httpx.stream("GET", url, timeout=ANSWER_SECONDS) as response:
+            response.raise_for_status()
     except httpx.HTTPStatusError as error:
         return f"status {error.response.status_code}"
     except (httpx.HTTPError, httpx.InvalidURL) as error:
@@ -209,7 +212,7 @@ def silence_of(url: str) -> str | None:
 
 
 def program_call(argv: Sequence[str], environment: Mapping[str, str]) -> dict[str, Any]:
-    """Return the arguments of `subprocess` for a module of this Python environment."""
+    """Return the arguments for `subprocess` that run a module in this Python environment."""
     return {
         "args": [sys.executable, "-P", "-m", *argv],  # -P: no imports from the current folder
         "env": {**os.environ, **environment},
@@ -219,9 +222,9 @@ def program_call(argv: Sequence[str], environment: Mapping[str, str]) -> dict[st
 
 def stop(services: Iterable[Service]) -> None:
     """End services and their child processes, Prefect last because the others report to it."""
-    found = list(services)
+    all_services = list(services)
     for is_prefect in (False, True):
-        group = [service for service in found if (service.name == PREFECT) == is_prefect]
+        group = [service for service in all_services if (service.name == PREFECT) == is_prefect]
         processes = set(chain.from_iterable(map(_processes_of, group)))
         for service in group:
             process = service.process
@@ -236,12 +239,12 @@ def stop(services: Iterable[Service]) -> None:
 
 
 def _processes_of(service: Service) -> set[psutil.Process]:
-    """Return a service's process, its descendants, and the others of its session."""
+    """Return a service's process, its descendants, and the other processes in its session."""
     leader = service.process
-    found = set() if leader is None else {leader, *leader.children(recursive=True)}
+    processes = set() if leader is None else {leader, *leader.children(recursive=True)}
     for process in psutil.process_iter():
         with suppress(ProcessLookupError, PermissionError, psutil.Error):
             is_member = os.getsid(process.pid) == service.pid  # but IDs are reused
             if is_member and (leader or process.environ().get(MARKER) == service.log):
-                found.add(process)
-    return found
+                processes.add(process)
+    return processes

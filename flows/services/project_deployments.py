@@ -1,8 +1,9 @@
-"""Find the deployments of the user's project, and check each on its own.
+"""Find the deployments of the user's project, and check each deployment separately.
 
-They come from the project's `prefect.yaml`. Each model in `conf/model` that has no entry there gets a
-form too. Prefect would ignore a misspelt key, and notice a wrong parameter only when the flow runs, which
-for a schedule is at night. So `Deployment.check` looks for both while the user is watching.
+The deployments come from the project's `prefect.yaml`. Each model in `conf/model` that has no entry
+there gets a form too. Prefect would ignore a misspelt key, and would notice a wrong parameter only
+when the flow runs, which for a schedule may be at night. `Deployment.check` therefore looks for
+both mistakes during registration, while the user is watching.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from quorumlab.sim_core.text.yaml_limits import open_yaml
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"
 OWN_CHECK = "check_deployment_parameters"
-"""A function that a flow's module may have, for what the types of its parameters cannot check."""
+"""The name of an optional function in a flow's module, for checks beyond the parameter types."""
 
 
 @dataclass(frozen=True)
@@ -37,20 +38,20 @@ class Deployment:
     """One entry of `deployments`, as the user wrote it."""
 
     place: str
-    """Its file and key, for messages."""
+    """The file and the key that define the deployment, for messages."""
     entry: Any
     shared: dict[str, Any]
-    """The rest of its file, such as pull steps."""
+    """The rest of the deployment's file, such as pull steps."""
 
     def to_yaml(self) -> str:
         """Return a prefect.yaml with this deployment alone."""
         return str(yaml.safe_dump(self.shared | {"deployments": [self.entry]}, sort_keys=False))
 
     def check(self) -> None:
-        """Check what Prefect would ignore, or only notice when the flow runs.
+        """Check for mistakes that Prefect would ignore, or only notice when the flow runs.
 
         Raises:
-            ConfigurationError: with the key that is wrong.
+            ConfigurationError: the entry is invalid. The message names the key.
             Exception: whatever importing the user's flow raises.
         """
         entry = self.entry
@@ -95,17 +96,17 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
 
 
 def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
-    """Yield the deployments of the project's prefect.yaml, and a form for each model that it leaves out."""
+    """Yield the deployments in the project's prefect.yaml, and a form for each other model."""
     try:
-        content = _read()
+        content = _read_prefect_yaml()
     except ConfigurationError as error:
         warn(str(error))
         content = {}
     entrypoints = []
     for number, entry in enumerate(content.get("deployments") or [], 1):
-        known = entry if isinstance(entry, dict) else {}
-        entrypoints.append(known.get("entrypoint"))
-        yield Deployment(f"{FILE}: deployment {known.get('name', number)}", entry, content)
+        fields = entry if isinstance(entry, dict) else {}
+        entrypoints.append(fields.get("entrypoint"))
+        yield Deployment(f"{FILE}: deployment {fields.get('name', number)}", entry, content)
     for name in registered_models():
         entrypoint = f"{FORMS}.{name}"
         if entrypoint not in entrypoints:
@@ -113,7 +114,7 @@ def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
             yield Deployment(f"the form of conf/model/{name}.yaml", entry, {})
 
 
-def _read() -> dict[str, Any]:
+def _read_prefect_yaml() -> dict[str, Any]:
     file = project_folder() / FILE
     try:
         content = yaml.safe_load(open_yaml(file)) or {"deployments": []}

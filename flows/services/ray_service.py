@@ -1,11 +1,12 @@
-"""The service Ray of `quorumlab up`: keeps one head running, on loopback and with a token.
+"""The Ray service of `quorumlab up`, which keeps a head node running on loopback with a token.
 
     python -m quorumlab.flows.services.ray_service WORKSPACE DASHBOARD_PORT
 
-All experiments of a workspace share this Ray, and so share the CPUs. The head lives in a child process,
-because Ray ends the process that has started it when it fails. This parent then kills what is left of
-that Ray, and starts another. It writes each change to the workspace as a `SharedRay`, from which commands
-learn the address, or why there is none.
+All experiments of a workspace share this Ray instance, and therefore share the CPUs. The head node
+runs in a child process, because when Ray fails, it terminates the process that started it. The
+parent then kills the remaining processes of that instance, and starts a new instance. The parent
+writes each change of state to the workspace as a `SharedRay`, from which commands read Ray's
+address, or the reason why Ray is unavailable.
 """
 
 from __future__ import annotations
@@ -36,49 +37,50 @@ from quorumlab.tasks.execution.ray_calls import first_line, job_named
 from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay
 
 DEFAULTS = {
-    # Each command has workers of its own. They stay while others have their turn, and end with it.
+    # Each command has separate workers. They stay alive while other commands use the CPUs, and they
+    # end with their command.
     "RAY_idle_worker_killing_time_threshold_ms": "600000",
     "RAY_enable_worker_prestart": "0",
     "RAY_prestart_worker_first_driver": "0",
-    "RAY_ROTATION_MAX_BYTES": str(10 * MIB),  # of each log; the default is 512 MiB
+    "RAY_ROTATION_MAX_BYTES": str(10 * MIB),  # per log file; the default is 512 MiB
 }
 OBJECT_STORE_MB = 256
-"""Results only pass through it. What does not fit goes through the disk."""
+"""The size of Ray's object store. Results only pass through, and any excess spills to disk."""
 START_SECONDS = 120.0
 WATCH_SECONDS = 1.0
 RETRY_SECONDS = 30.0
 FIRST_TRIES = 3
-"""On a busy machine, Ray can miss its own time limits."""
+"""The number of attempts at the first start. On a busy machine, Ray's startup can time out."""
 
 
 def keep_running(workspace: Path, port: int) -> None:
-    """Start Ray, and again whenever a part of it dies. Give up only if it has never started."""
+    """Start Ray, and restart it whenever a component dies. Give up only if it never started."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     (workspace / RAY_LOGIN_FILE).unlink(missing_ok=True)
     write_secret(workspace / RAY_LOGIN_FILE, secrets.token_hex(32))
     if not any(_run_once(workspace, port) for _ in range(FIRST_TRIES)):
         sys.exit(1)
-    while (workspace / RAY_LOGIN_FILE).exists():  # or the workspace has been moved or deleted
+    while (workspace / RAY_LOGIN_FILE).exists():  # until the workspace is moved or deleted
         if not _run_once(workspace, port):
             time.sleep(RETRY_SECONDS)
 
 
 def _run_once(workspace: Path, port: int) -> bool:
-    """Run a head until it dies, and return whether it had started."""
+    """Run a head node until it dies, and return whether it had started."""
     parent = os.environ.get("RAY_TMPDIR") or folder_for_sockets(len(f"/{SHORT}-123456-12345678"))
     Path(parent).mkdir(parents=True, exist_ok=True)
-    ours, theirs = multiprocessing.Pipe()
-    with ours, TemporaryFolder(Path(parent), SHORT) as temporary:
+    parent_end, child_end = multiprocessing.Pipe()
+    with parent_end, TemporaryFolder(Path(parent), SHORT) as temporary:
         folder = str(temporary)
         head = multiprocessing.get_context("fork").Process(
-            target=_be_head, args=(SharedRay(workspace), port, folder, theirs)
+            target=_run_head, args=(SharedRay(workspace), port, folder, child_end)
         )
         try:
-            with theirs:
+            with child_end:
                 head.start()
             state = SharedRay(workspace, trouble="it did not finish starting")
             with suppress(EOFError):
-                state = ours.recv() if ours.poll(START_SECONDS) else state
+                state = parent_end.recv() if parent_end.poll(START_SECONDS) else state
             _announce(state, folder)
             if state.address:
                 while head.is_alive():  # `join` would wait for Ray's processes too
@@ -87,23 +89,23 @@ def _run_once(workspace: Path, port: int) -> bool:
                     SharedRay(workspace, trouble="it has died, and is starting again"), folder
                 )
         finally:
-            _end_the_rest(os.getpid())
+            _kill_other_processes(os.getpid())
     return bool(state.address)
 
 
 def _announce(state: SharedRay, folder: str) -> None:
-    news = state.trouble or f"it runs at {state.address}, with its own logs in {folder}"
-    print(time.strftime("%F %T"), "Ray:", news, flush=True)
+    message = state.trouble or f"it runs at {state.address}, with its own logs in {folder}"
+    print(time.strftime("%F %T"), "Ray:", message, flush=True)
     if state.workspace.exists():
         state.write()
 
 
-def _be_head(shared: SharedRay, port: int, folder: str, service: Connection) -> None:
-    """Start Ray and report to the service. Return when a part of Ray, or the service, has ended."""
+def _run_head(shared: SharedRay, port: int, folder: str, service: Connection) -> None:
+    """Start Ray and report to the service. Return when the service or a Ray process has ended."""
     environment = DEFAULTS | shared.environment() | {"RAY_TMPDIR": folder, "TMPDIR": folder}
     os.environ.clear()
     os.environ.update(environment)
-    os.chdir(folder)  # no file of a project may hide a library
+    os.chdir(folder)  # so that no project file can shadow a library
     parent = psutil.Process(os.getppid())
     try:
         address = start_head(
@@ -119,28 +121,28 @@ def _be_head(shared: SharedRay, port: int, folder: str, service: Connection) -> 
         traceback.print_exc()
         service.send(SharedRay(shared.workspace, trouble=first_line(error)))
         return
-    parts = [parent, *psutil.Process().children()]
+    watched = [parent, *psutil.Process().children()]
     service.send(SharedRay(shared.workspace, address))
     with suppress(psutil.NoSuchProcess):
-        while all(part.status() != psutil.STATUS_ZOMBIE for part in parts):
+        while all(process.status() != psutil.STATUS_ZOMBIE for process in watched):
             time.sleep(WATCH_SECONDS)
     if os.getppid() != parent.pid:  # the service was killed
-        _end_the_rest(parent.pid)
+        _kill_other_processes(parent.pid)
         shutil.rmtree(folder)
 
 
-def _end_the_rest(session: int) -> None:
+def _kill_other_processes(session: int) -> None:
     """Kill the other processes of the service's session, and their descendants."""
-    found = set[psutil.Process]()
+    processes = set[psutil.Process]()
     for process in psutil.process_iter():
         with suppress(ProcessLookupError, PermissionError, psutil.NoSuchProcess):
             if os.getsid(process.pid) == session:
-                found |= {process, *process.children(recursive=True)}
-    found.discard(psutil.Process())
-    for process in found:
+                processes |= {process, *process.children(recursive=True)}
+    processes.discard(psutil.Process())
+    for process in processes:
         with suppress(psutil.NoSuchProcess):
             process.kill()
-    psutil.wait_procs(found, timeout=STOP_SECONDS)
+    psutil.wait_procs(processes, timeout=STOP_SECONDS)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
-"""Register the work pool and the deployments, quorumlab's and the current folder's, with Prefect's server.
+"""Register the work pool, quorumlab's deployments and the project's deployments with Prefect.
 
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE] [--replace]
 
-It also sets up crash detection, and skips scheduled runs that were missed. You can safely run it again.
+The project is the current folder. This module also sets up crash detection, and skips scheduled
+runs that were missed. You can safely run it again.
 
 A server has one work pool and one set of deployments. Scripts and Prefect's workers address them by
-name, so a second project is refused, and does not get other names.
+name, so a second project is refused rather than registered under different names.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
 AT_ONCE_ON_SHARED_RAY = 4
-"""Flow runs of `sweep`, and of `study`. Ray limits their CPUs, but each also takes memory."""
+"""The limit on concurrent flow runs of `sweep`, and of `study`.
+
+Ray limits their CPUs, but each flow run also takes memory.
+"""
 OF_NETWORK = ("quickstart", "sweep", "nightly-benchmark", "hourly-canary")
 ORIGIN = "Runs the flows of the project in "
 """Start of the work pool's description, which ends with a folder."""
@@ -46,9 +50,13 @@ ORIGIN = "Runs the flows of the project in "
 
 def register(
     kind: Annotated[str, Option("--type", help="Type of the work pool.")] = "process",
-    template: Annotated[Path, Option(exists=True, help="Its base job template.")] = TEMPLATE,
+    template: Annotated[
+        Path, Option(exists=True, help="Base job template of the work pool.")
+    ] = TEMPLATE,
     *,
-    replace: Annotated[bool, Option("--replace", help="Replace those of another folder.")] = False,
+    replace: Annotated[
+        bool, Option("--replace", help="Replace the work pool and deployments of another folder.")
+    ] = False,
     shared_ray: Annotated[bool, Option("--shared-ray", hidden=True)] = False,
 ) -> None:
     """Register the work pool and the deployments. Flows run in the current folder.
@@ -56,7 +64,7 @@ def register(
     A deployment of the project that has a mistake is reported and left out.
 
     Raises:
-        BadParameter: no server is named, or it has the deployments of another folder.
+        BadParameter: no server is configured, or the server has the deployments of another folder.
         SystemExit: a Prefect command failed and printed the reason.
     """
     if not get_current_settings().api.url:  # Prefect would start a temporary server
@@ -69,8 +77,8 @@ def register(
             "would be replaced. Use another server. If that project has moved here, add --replace"
         )
     _create_pool(kind, template)
-    built_in = _built_in()
-    if shared_ray:  # the deployments refer to this very object
+    built_in = _read_built_in_deployments()
+    if shared_ray:  # the deployments share this object through a YAML anchor
         built_in["definitions"]["one_at_a_time"]["limit"] = AT_ONCE_ON_SHARED_RAY
     _deploy(yaml.safe_dump(built_in))
     register_crash_detection()
@@ -81,8 +89,12 @@ def register(
         print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
 
 
-def _built_in() -> dict[str, Any]:
-    """Return our prefect.yaml. A project with its own default model gets nothing about the network."""
+def _read_built_in_deployments() -> dict[str, Any]:
+    """Return quorumlab's prefect.yaml.
+
+    If the project has its own default model, the deployments of the built-in network model are
+    omitted.
+    """
     content: dict[str, Any] = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
     if has_own_default():
         content["deployments"] = [d for d in content["deployments"] if d["name"] not in OF_NETWORK]
@@ -90,7 +102,10 @@ def _built_in() -> dict[str, Any]:
 
 
 def _create_pool(kind: str, template: Path) -> None:
-    """Create or update the work pool. `prefect work-pool create` would make the server ask GitHub."""
+    """Create or update the work pool.
+
+    `prefect work-pool create` is not used, because it makes the server contact GitHub.
+    """
     pool = WorkPoolCreate(
         name=POOL,
         type=kind,
@@ -112,28 +127,36 @@ def _registered_folder() -> Path | None:
 
 
 def register_project() -> None:
-    """Register the project's deployments one by one, so that a mistake stops no other."""
-    built_in = _built_in()["deployments"]
+    """Register the project's deployments one by one, so that a mistake affects only one."""
+    built_in = _read_built_in_deployments()["deployments"]
     for deployment in project_deployments(_warn):
         if deployment.entry in built_in:
             continue
-        said = StringIO()
+        output = StringIO()
         try:
             deployment.check()
-            with redirect_stdout(said):
+            with redirect_stdout(output):
                 _deploy(deployment.to_yaml())
         except SystemExit:
-            _warn(f"{deployment.place} is not registered: {said.getvalue()[-MAX_REASON:]}")
+            _warn(f"{deployment.place} is not registered: {output.getvalue()[-MAX_REASON:]}")
         except Exception as error:  # noqa: BLE001 - the user's flow is imported
             _warn(f"{deployment.place} is not registered: {error}")
         else:
-            print(f"{REPORT}registered {deployment.entry['name']}{_schedules(deployment.entry)}")
+            print(
+                f"{REPORT}registered {deployment.entry['name']}{_describe_schedules(deployment.entry)}"
+            )
 
 
-def _schedules(entry: dict[str, Any]) -> str:
-    timed = (s for s in entry.get("schedules") or () if "cron" in s and s.get("active", True))
-    texts = [f"{each['cron']} ({each.get('timezone') or 'UTC'})" for each in timed]
-    return f", with the schedule {' and '.join(texts)} while the services run" if texts else ""
+def _describe_schedules(entry: dict[str, Any]) -> str:
+    active = (s for s in entry.get("schedules") or () if "cron" in s and s.get("active", True))
+    descriptions = [
+        f"{schedule['cron']} ({schedule.get('timezone') or 'UTC'})" for schedule in active
+    ]
+    return (
+        f", with the schedule {' and '.join(descriptions)} while the services run"
+        if descriptions
+        else ""
+    )
 
 
 def _deploy(text: str) -> None:
@@ -152,8 +175,8 @@ def _prefect(*argv: str) -> None:
     sys.argv = ["prefect", *argv]
     try:
         app()
-    except SystemExit as ended:
-        if ended.code:
+    except SystemExit as system_exit:
+        if system_exit.code:
             raise
 
 

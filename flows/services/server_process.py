@@ -2,8 +2,8 @@
 
 python -m quorumlab.flows.services.server_process [OPTIONS]
 
-Transactions begin with SQLite's write lock. One that has already read cannot wait for that lock, and
-Prefect's own `with_for_update` deadlocks in nested sessions.
+Every transaction takes SQLite's write lock when it begins. A transaction that has already read
+cannot wait for that lock, and Prefect's `with_for_update` deadlocks in nested sessions.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, AsyncSessionTransa
 
 
 class _Cursor(sqlite3.Cursor):
-    """Closes when its statement fails, since SQLAlchemy then leaves it to the garbage collector.
+    """A cursor that closes when its statement fails.
 
-    In Python 3.11, freeing such a cursor waits for its connection. If that is waiting for the write
-    lock, the event loop stands still for a minute, and so does the request that has the lock.
+    SQLAlchemy would leave the failed cursor to the garbage collector. In Python 3.11, freeing such
+    a cursor waits for its connection. If that connection is waiting for the write lock, the event
+    loop blocks for a minute, and so does the request that holds the lock.
     """
 
     def execute(self, *arguments: Any) -> Self:
@@ -53,13 +54,14 @@ def _choose_connection(cparams: dict[str, Any], **_: object) -> None:
 
 
 class WaitingSqlite(AioSqliteConfiguration):
-    """Transactions that take the write lock before they read.
+    """A database configuration whose transactions take the write lock before they read.
 
-    SQLite does not let a transaction wait for that lock once it has read, and Prefect answers 503.
+    SQLite does not let a transaction wait for that lock once it has read, and Prefect then responds
+    with status 503.
     """
 
     async def engine(self) -> AsyncEngine:
-        """Return Prefect's engine, with our cursors."""
+        """Return Prefect's engine, configured to use `_Cursor`."""
         engine = await super().engine()
         if not event.contains(engine.sync_engine, "do_connect", _choose_connection):
             event.listen(engine.sync_engine, "do_connect", _choose_connection, named=True)
@@ -72,8 +74,9 @@ class WaitingSqlite(AioSqliteConfiguration):
         with_for_update: bool = False,  # noqa: FBT001 - Prefect's signature
     ) -> AsyncGenerator[AsyncSessionTransaction, None]:
         """Begin a transaction, and wait until its session has the lock."""
-        # Prefect would apply this to every session that is opened within the block as well. Pausing
-        # a work queue opens one to read, which would wait for the lock of its own request.
+        # Prefect would also apply `with_for_update` to every session that is opened within the
+        # block. Pausing a work queue opens such a session to read, and that session would wait for
+        # the lock that the same request holds.
         del with_for_update
         async with session.begin() as transaction:
             await session.execute(text("BEGIN IMMEDIATE"))
@@ -89,7 +92,7 @@ def wait_while_busy() -> None:
 
 def serve(*options: str) -> None:
     """Run Prefect's server with the options of `prefect server start`."""
-    from prefect.cli import app  # a temporary server does without this slow import
+    from prefect.cli import app  # a temporary server does not need this slow import
 
     wait_while_busy()
     sys.argv = ["prefect", "server", "start", *options]

@@ -1,19 +1,20 @@
 """`quorumlab up`, `down` and `dashboard`: the services of a workspace.
 
-`up` starts only what is missing, so running it again repairs a service that has died, and registers
-new deployments. Its order is:
+`up` starts only the services that are not running, so running it again restarts a service that has
+died, and registers new deployments. The order is:
 
-1. Prefect's server, Ray, the dashboard and MLflow start side by side, since each takes seconds.
+1. Prefect's server, Ray, the dashboard and MLflow start concurrently, since each takes seconds.
 2. Once Prefect's server answers, `register.py` registers the deployments.
 3. Prefect's worker starts last, after Ray is ready, because it begins overdue flow runs at once.
-4. `up` waits until all answer, and prints their addresses.
+4. `up` waits until all services respond, and prints their addresses.
 
-If a service does not start, those that this call has started are stopped again. Only Ray may fail:
+If a service does not start, the services that this call has started are stopped. Only Ray may fail:
 experiments then use worker processes.
 
-Each service runs in a session of its own, so that it outlives the terminal, and `down` can find its
-children. It listens on localhost, and writes a log such as `logs/prefect.log` in the workspace. In this
-module, `WORKER` is Prefect's worker, which starts the flows of forms and schedules.
+Each service runs in a separate session, so that it outlives the terminal, and `down` can find its
+child processes. Each service listens on localhost, and writes a log such as `logs/prefect.log` in
+the workspace. In this module, `WORKER` is Prefect's worker, which starts the flows of forms and
+schedules.
 """
 
 from __future__ import annotations
@@ -74,8 +75,9 @@ from quorumlab.tasks.mlflow.database import DATABASE
 
 POOL = "quorumlab"
 REPORT = "project: "
+"""The prefix of the lines in which `register.py` reports on the user's deployments."""
 WARNING = "warning: "
-"""Start of the lines in which registration reports on the user's deployments."""
+"""The prefix of a warning. In the output of `register.py`, it follows `REPORT`."""
 WORKER_PORT = 4280
 RAY_PORT = 8265
 PAGES = {
@@ -91,48 +93,56 @@ LOG_LINES = 8
 def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> None:
     """Start the services that are not running, register deployments, and show the addresses.
 
-    `ports` has the first port to try for each service with pages; the next free one is used.
-    If Ray does not start, that is only a warning.
+    If Ray does not start, only a warning is printed.
+
+    Args:
+        folder: the workspace folder.
+        console: the console for progress and addresses.
+        ports: the first port to try for each service with a web interface. If a port is in use, the
+            next free port is taken.
 
     Raises:
         UserError: PREFECT_API_URL names another server.
-        ServiceUnavailable: a service does not start; those started before it are stopped.
+        ServiceUnavailable: a service does not start. The services that this call started are
+            stopped.
     """
-    named = os.environ.get("PREFECT_API_URL")
-    if named:
+    api_url = os.environ.get("PREFECT_API_URL")
+    if api_url:
         raise UserError(
-            f"PREFECT_API_URL points to another Prefect server: {without_logins(named)}. "
+            f"PREFECT_API_URL points to another Prefect server: {without_logins(api_url)}. "
             "Unset it to start a server for this workspace"
         )
     workspace = open_workspace(folder)
     prepare_environment(workspace.folder)
-    with _alone(workspace), locked_for_this_host(workspace.folder):
-        found = read_services(workspace.folder)
-        running = {service.name: service for service in found if service.process is not None}
+    with _services_lock(workspace), locked_for_this_host(workspace.folder):
+        recorded = read_services(workspace.folder)
+        running = {service.name: service for service in recorded if service.process is not None}
         if PREFECT not in running:  # Prefect's worker is connected to the old server
             running.pop(WORKER, None)
         if WORKER in running and not _can_serve_here(running[WORKER], workspace.folder):
             del running[WORKER]
         if find_shared_ray(workspace.folder) is None:  # the workspace has moved
             running.pop(RAY, None)
-        stop(service for service in found if service.name not in running)
-        before = list(running.values())
+        stop(service for service in recorded if service.name not in running)
+        already_running = list(running.values())
         try:
             _start_all(workspace, running, {RAY: RAY_PORT, **ports, WORKER: WORKER_PORT}, console)
         except BaseException:
-            stop(service for service in running.values() if service not in before)
-            write_services(workspace, before)
-            if all(service.name != RAY for service in before):
+            stop(service for service in running.values() if service not in already_running)
+            write_services(workspace, already_running)
+            if all(service.name != RAY for service in already_running):
                 _forget_ray(workspace.folder)
             raise
-    _show(workspace.folder, running, console)
+    _print_addresses(workspace.folder, running, console)
 
 
 def _can_serve_here(worker: Service, workspace: Path) -> bool:
-    """Return whether Prefect's worker is this project's. Every flow gets its Python and variables.
+    """Return whether Prefect's worker belongs to this project.
+
+    This matters because every flow inherits the worker's Python and environment variables.
 
     Raises:
-        UserError: it serves another project that still exists.
+        UserError: the worker serves another project that still exists.
     """
     try:
         project = Path(psutil.Process(worker.pid).cwd())
@@ -153,16 +163,18 @@ def _start_all(
     folder = workspace.folder
     password = password_of(folder) or new_password(folder)
     addresses: dict[str, str] = {}
-    for name, first in ports.items():
+    for name, first_port in ports.items():
         taken = {int(address.rpartition(":")[2]) for address in addresses.values()}
-        new = f"http://{HOST}:{free_port(first, taken)}"
-        addresses[name] = running[name].address.removesuffix("/api") if name in running else new
+        new_address = f"http://{HOST}:{free_port(first_port, taken)}"
+        addresses[name] = (
+            running[name].address.removesuffix("/api") if name in running else new_address
+        )
     programs = _programs(folder, addresses, password, prepare_database(folder))
 
     def start(name: str) -> None:
         if name not in running:
             running[name] = _start(folder, name, programs[name], addresses[name])
-            # At once, so that `down` finds the service even if `up` is killed.
+            # Record the service immediately, so that `down` finds it even if `up` is killed.
             write_services(workspace, running.values())
 
     start(PREFECT)
@@ -172,7 +184,7 @@ def _start_all(
     start(DASHBOARD)
     if MLFLOW not in running and (folder / DATABASE).exists():
         with console.status("opening MLflow's database"), mlflow_client(TrackingConfig(), folder):
-            pass  # opening upgrades it, and tells it where the workspace is now
+            pass  # opening upgrades the database and updates the workspace's path in it
     start(MLFLOW)
     _await_answer(running[PREFECT], console)
     with console.status("registering deployments"):
@@ -185,7 +197,7 @@ def _start_all(
 
 
 def _start(folder: Path, name: str, program: Program, address: str) -> Service:
-    """Start a service in a session of its own."""
+    """Start a service in a new session."""
     log = folder / "logs" / f"{name.lower()}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("a") as output:
@@ -198,22 +210,22 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
 
 def _await_answer(service: Service, console: Console) -> None:
     """Wait until a service responds."""
-    end = time.monotonic() + START_SECONDS
+    deadline = time.monotonic() + START_SECONDS
     with console.status(f"waiting for {service.name}"):
         while (trouble := service.trouble) is not None:
-            if service.process is None or time.monotonic() > end:
+            if service.process is None or time.monotonic() > deadline:
                 lines = Path(service.log).read_text(errors="replace").splitlines()
-                text = "\n".join(lines[-LOG_LINES:])
-                reason = f"{service.name} {trouble}; last lines of {service.log}:\n{text}"
+                log_tail = "\n".join(lines[-LOG_LINES:])
+                reason = f"{service.name} {trouble}; last lines of {service.log}:\n{log_tail}"
                 raise ServiceUnavailable(reason)
             time.sleep(POLL_SECONDS)
 
 
 def _await_ray(folder: Path, service: Service, console: Console) -> None:
-    """Wait until commands can find Ray, or warn that they will do without it."""
-    end = time.monotonic() + START_SECONDS
+    """Wait until commands can find Ray, or warn that they will run without Ray."""
+    deadline = time.monotonic() + START_SECONDS
     with console.status("waiting for Ray"):
-        while service.process is not None and time.monotonic() < end:
+        while service.process is not None and time.monotonic() < deadline:
             shared = find_shared_ray(folder)
             if shared and shared.address:
                 return
@@ -248,9 +260,9 @@ def _programs(
 ) -> dict[str, Program]:
     """Return the program of each service, for its address."""
     port = {name: address.rpartition(":")[2] for name, address in addresses.items()}
-    pages = addresses[PREFECT]
+    prefect_url = addresses[PREFECT]
     server = {
-        "PREFECT_UI_API_URL": f"{pages}/api",
+        "PREFECT_UI_API_URL": f"{prefect_url}/api",
         **access_settings(int(port[PREFECT]), password),
         DATABASE_URL: database,
         # Concurrency slots that flows hold survive a restart of the server.
@@ -259,13 +271,14 @@ def _programs(
         ),
     }
     worker = {
-        "PREFECT_API_URL": f"{pages}/api",
+        "PREFECT_API_URL": f"{prefect_url}/api",
         CLIENT: password,
         "PREFECT_WORKER_WEBSERVER_HOST": HOST,
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
         "QUORUMLAB_WORKSPACE": str(folder),
     }
-    # Prefect's worker needs this folder, which belongs to the first user who ran one on the machine.
+    # Prefect's worker needs this folder, which is owned by the first user who ran a Prefect worker
+    # on the machine.
     if not is_writable(f"{tempfile.gettempdir()}/runner_storage"):
         worker["TMPDIR"] = str(private_folder())
     start = ["quorumlab.flows.services.server_process", "--host"]
@@ -279,7 +292,7 @@ def _programs(
         PREFECT: Program([*start, HOST, "--port", port[PREFECT]], server, "/api/health"),
         MLFLOW: Program(mlflow, {}, "/health"),
         DASHBOARD: Program(
-            _streamlit(port[DASHBOARD]), {"QUORUMLAB_WORKSPACE": str(folder)}, "/ready"
+            _streamlit_arguments(port[DASHBOARD]), {"QUORUMLAB_WORKSPACE": str(folder)}, "/ready"
         ),
         WORKER: Program(pool, worker, "/health"),
         RAY: Program(
@@ -289,21 +302,21 @@ def _programs(
 
 
 def _register(environment: Mapping[str, str]) -> list[str]:
-    """Register the work pool and the deployments, and return what became of the project's."""
+    """Register the work pool and deployments; return the report on the project's deployments."""
     call = program_call(
         ["quorumlab.flows.services.register", "--replace", "--shared-ray"], environment
     )
-    done = subprocess.run(**call, capture_output=True, text=True, check=False)
-    if done.returncode:
-        lines = (done.stderr or done.stdout).strip().splitlines()[-LOG_LINES:]
+    result = subprocess.run(**call, capture_output=True, text=True, check=False)
+    if result.returncode:
+        lines = (result.stderr or result.stdout).strip().splitlines()[-LOG_LINES:]
         raise ServiceUnavailable("registering deployments failed:\n" + "\n".join(lines))
     return [
-        line.removeprefix(REPORT) for line in done.stdout.splitlines() if line.startswith(REPORT)
+        line.removeprefix(REPORT) for line in result.stdout.splitlines() if line.startswith(REPORT)
     ]
 
 
-def _streamlit(port: str) -> list[str]:
-    """Return the arguments that start the dashboard. Its settings are in `.streamlit/config.toml`."""
+def _streamlit_arguments(port: str) -> list[str]:
+    """Return the dashboard's command line. Other settings are in `.streamlit/config.toml`."""
     address = ["--server.address", HOST, "--server.port", port, "--browser.serverAddress", HOST]
     if not os.environ.get("STREAMLIT_SERVER_ALLOWED_HOSTS"):  # against DNS rebinding
         address += ["--server.allowedHosts", HOST, "--server.allowedHosts", "localhost"]
@@ -313,15 +326,18 @@ def _streamlit(port: str) -> list[str]:
 def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
     """Serve the dashboard of a workspace until it is interrupted. Streamlit prints its address.
 
-    `port` is the first to try; the next free one is taken. The workspace need not exist yet.
+    `port` is the first port to try. If it is in use, the next free port is taken. The workspace
+    need not exist yet.
 
     Raises:
         ServiceUnavailable: no port is free.
         DashboardFailed: Streamlit does not start, or ended by itself.
     """
-    place = folder.expanduser().absolute()
-    call = program_call(_streamlit(str(free_port(port))), {"QUORUMLAB_WORKSPACE": str(place)})
-    console.print(f"Dashboard for {place}. Press Ctrl-C to stop it.", soft_wrap=True)
+    workspace = folder.expanduser().absolute()
+    call = program_call(
+        _streamlit_arguments(str(free_port(port))), {"QUORUMLAB_WORKSPACE": str(workspace)}
+    )
+    console.print(f"Dashboard for {workspace}. Press Ctrl-C to stop it.", soft_wrap=True)
     exit_code = subprocess.run(**call, check=False).returncode
     raise DashboardFailed(reason=f"Streamlit ended with exit code {exit_code}, see above")
 
@@ -331,17 +347,17 @@ def stop_services(folder: Path, console: Console) -> None:
     workspace = Workspace(folder.expanduser().absolute())
     if not workspace.folder.is_dir():
         raise UserError(f"no workspace at {workspace.folder}")
-    with _alone(workspace):
-        found = read_services(workspace.folder)
-        names = ", ".join(service.name for service in found if service.process is not None)
+    with _services_lock(workspace):
+        services = read_services(workspace.folder)
+        names = ", ".join(service.name for service in services if service.process is not None)
         with console.status("stopping"):
-            stop(found)
+            stop(services)
         write_services(workspace, [])
         _forget_ray(workspace.folder)
     console.print(f"stopped: {names}" if names else "nothing was running")
 
 
-def _show(folder: Path, services: Mapping[str, Service], console: Console) -> None:
+def _print_addresses(folder: Path, services: Mapping[str, Service], console: Console) -> None:
     has_ray = services[RAY].process is not None
     lines = [
         f"{name:<10} {services[name].address.removesuffix('/api'):<23} {purpose}"
@@ -359,7 +375,7 @@ def _show(folder: Path, services: Mapping[str, Service], console: Console) -> No
 
 
 @contextmanager
-def _alone(workspace: Workspace) -> Iterator[None]:
+def _services_lock(workspace: Workspace) -> Iterator[None]:
     """Let one `up` or `down` at a time work on a workspace."""
     with (workspace.folder / f".{RECORD}.lock").open("w") as file:
         fcntl.flock(file, fcntl.LOCK_EX)

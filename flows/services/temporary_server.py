@@ -1,10 +1,11 @@
 """The process of a temporary Prefect server.
 
-It builds Prefect's application at once, which takes seconds and writes nothing. It opens the database
-and the port when the command says so, and ends when the command does.
+The process immediately builds Prefect's application, which takes seconds and writes nothing. It
+opens the database and the port when the command sends a message, and exits when the command ends.
 
 Building takes as long as the trial of the model, so it starts before the settings are checked. The
-database waits for that check, because a refused command must leave no file.
+database is opened only after that check, because a command with invalid settings must not create
+any file.
 """
 
 from __future__ import annotations
@@ -20,12 +21,12 @@ from quorumlab.tasks.child_process import from_parent
 
 
 def main() -> None:
-    """Run Prefect's server until the process that started this one is gone."""
+    """Run Prefect's server until the parent process has ended."""
     gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
     command, (host, port) = from_parent()
     from prefect.context import refresh_global_settings_context
 
-    refresh_global_settings_context()  # a fork has the settings of the command
+    refresh_global_settings_context()  # a forked process inherits the command's settings
     import uvicorn
     from prefect.server.api.server import create_app
     from prefect.settings import temporary_settings
@@ -37,14 +38,14 @@ def main() -> None:
     gc.freeze()
     try:
         must_migrate = command.recv()
-    except EOFError:  # the command has refused its settings
+    except EOFError:  # the command ended because its settings are invalid
         return
-    threading.Thread(target=_end_with, args=[command], daemon=True).start()
+    threading.Thread(target=_terminate_on_disconnect, args=[command], daemon=True).start()
     with temporary_settings({"server.database.migrate_on_start": must_migrate}):
         uvicorn.run(application, host=host, port=int(port), log_level="warning")
 
 
-def _end_with(command: Connection) -> None:
+def _terminate_on_disconnect(command: Connection) -> None:
     with suppress(EOFError, OSError):
         command.recv()
     os.kill(os.getpid(), signal.SIGTERM)
