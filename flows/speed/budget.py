@@ -1,4 +1,4 @@
-"""The time that a night may spend on timing its model."""
+"""The time that a scheduled experiment may spend on timing its model."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class OutOfTime(Exception):
 
 
 class Budget:
-    """Seconds that start to count now."""
+    """A time limit in seconds, counted from the creation of this object."""
 
     def __init__(self, seconds: float, clock: Callable[[], float] = time.monotonic) -> None:
         self.seconds = seconds
@@ -29,17 +29,22 @@ class Budget:
         """Stop the work if no time is left.
 
         Raises:
-            OutOfTime: none is left.
+            OutOfTime: the budget is spent.
         """
         if self.left <= 0:
             raise OutOfTime
 
 
 def seconds_for_timing(asked: float | None, run_seconds: float, night_seconds: float) -> float:
-    """Return what the study asks for, or else as long as the night's runs took, but at least a minute.
+    """Return the time budget of a scheduled experiment, in seconds.
 
-    Runs that were executed side by side or reused took less than their sum, `run_seconds`. The
-    length of the whole night is a limit on that.
+    By default, the budget is as long as the experiment's runs took, but at least a minute.
+
+    Args:
+        asked: the budget that the study sets, or None for the default.
+        run_seconds: the sum of the durations of the experiment's runs.
+        night_seconds: the duration of the whole experiment. It caps `run_seconds`, because runs
+            that were executed in parallel or reused took less time than their sum.
 
     >>> [seconds_for_timing(*each) for each in [(None, 2, 9), (None, 800, 210), (None, 90, 120)]]
     [60.0, 210, 90]

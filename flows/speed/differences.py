@@ -1,4 +1,4 @@
-"""How two measured versions differ, and whether the earlier one really runs its own files."""
+"""Find how two measured versions differ, and check that the earlier version uses its own files."""
 
 from __future__ import annotations
 
@@ -23,27 +23,44 @@ def differences(new: Subject, old: Subject) -> list[str]:
     """Return the model, the files and the defaults that have changed."""
     before = old.loaded.checkout.version
     after = new.loaded.checkout.version
-    no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
-    covered = {name: file for name, file in before.files.items() if name not in no_inputs}
+    non_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
+    covered = {name: file for name, file in before.files.items() if name not in non_inputs}
     changes = file_differences(Version(**before.model_dump() | {"files": covered}), after)
-    then, now = (
-        {"model": name_of(each.settings.program), **each.parameters} for each in (old, new)
+    old_values, new_values = (
+        {"model": name_of(subject.settings.program), **subject.parameters} for subject in (old, new)
     )
-    return changes + [f"{k} {then[k]} -> {now[k]}" for k in now if then.get(k, now[k]) != now[k]]
+    return changes + [
+        f"{k} {old_values[k]} -> {new_values[k]}"
+        for k in new_values
+        if old_values.get(k, new_values[k]) != new_values[k]
+    ]
 
 
 def other_settings(points: Sequence[Mapping[str, Any]], compared: Sequence[Subject]) -> list[str]:
-    """Return the overrides that lead to each of an experiment's points that is not among the subjects."""
-    ours = [_given(each.runs[0].config.model_dump(mode="json")) for each in compared]
-    lacking = (
-        min(([f"{k}={v}" for k, v in point.items() if own.get(k) != v] for own in ours), key=len)
-        for point in map(_given, points)
+    """Return the overrides that select each point of an experiment that was not compared.
+
+    Args:
+        points: the settings of each point of the experiment.
+        compared: the subjects that were compared.
+    """
+    measured = [
+        _model_settings(subject.runs[0].config.model_dump(mode="json")) for subject in compared
+    ]
+    closest = (
+        min(
+            (
+                [f"{k}={v}" for k, v in point.items() if settings.get(k) != v]
+                for settings in measured
+            ),
+            key=len,
+        )
+        for point in map(_model_settings, points)
     )
-    return [shlex.join(overrides) for overrides in lacking if overrides]
+    return [shlex.join(overrides) for overrides in closest if overrides]
 
 
-def _given(settings: Mapping[str, Any]) -> dict[str, str]:
-    """Return what a model is given, with each value as it is typed."""
+def _model_settings(settings: Mapping[str, Any]) -> dict[str, str]:
+    """Return the settings that a model receives, with values in command-line syntax."""
     sections = {
         key: value_at(settings, key) or {}
         for key in ("parameters", "intervention", "classes", "simulation", "collect", ENV_SET)
@@ -57,20 +74,21 @@ def _given(settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def expect_own_files(new: Subject, old: Subject) -> None:
-    """Check that the earlier version's runs so far have not reached today's changed files.
+    """Check that the earlier version's runs have not used the current form of a changed file.
 
     Raises:
-        UserError: the runs have reached them, so today's files would be compared with themselves.
+        UserError: the runs have used such a file, so the current file would be compared with
+            itself.
     """
     checkout = old.loaded.checkout
-    today = new.loaded.checkout.version.meanings
+    current = new.loaded.checkout.version.meanings
     before = checkout.version
     command = "" if old.is_python else old.settings.program
     named = {*before.named, *words_in(command), *command.split()}
     paths = {*old.read_outside, *filter(os.path.isabs, named)}
     reached = {Path(os.path.realpath(path)) for path in paths}
     project = checkout.project.resolve()
-    changed = (name for name, was in before.meanings.items() if today.get(name) != was)
+    changed = (name for name, meaning in before.meanings.items() if current.get(name) != meaning)
     if names := sorted(name for name in changed if project / name in reached):
         raise UserError(
             f"the model {old.version_name} uses today's {listed(names)}, through an absolute path "

@@ -1,4 +1,4 @@
-"""A profile of one run of a user's model, as tables and advice. Every output shows these."""
+"""A profile of one run of a user's model, as the tables and advice that all formats show."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ from quorumlab.sim_core.user_models.speed.stacks import Share
 from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
 
 SAMPLES = 3
+"""The number of runs that are timed without a profiler."""
 SAMPLING_SECONDS = 30.0
-"""The times come from this many runs without a profiler, or from fewer once these seconds are over."""
+"""Once the timed runs have taken this long, no more are started, even before `SAMPLES`."""
 SHOWN = 8
 SMALLEST_SHARE = 0.005
 SMALLEST_BYTES = 10 * 2**10
@@ -43,12 +44,12 @@ class Section:
 
 @dataclass(frozen=True)
 class Profile:
-    """All that was measured. A program in another language has only its `timing`."""
+    """All measurements of a profile. A program in another language has only its `timing`."""
 
     subject: Subject
     timing: Timing
     seconds: Sequence[float]
-    """Of each sample, without warm-up."""
+    """The duration of each sample, without warm-up."""
     time: TimeProfile | None = None
     memory: MemoryProfile | None = None
     timers: Sequence[Timer] = ()
@@ -61,8 +62,8 @@ class Profile:
         text = f"{self.subject.name}: a run takes {run}, and {timing.peak_mb:,.0f} MiB at its peak."
         if not self.subject.is_python:
             return text
-        load = f"{seconds_in_words(timing.import_seconds)} and {timing.import_mb:,.0f} MiB"
-        text += f" Before it, the import takes {load}."
+        import_cost = f"{seconds_in_words(timing.import_seconds)} and {timing.import_mb:,.0f} MiB"
+        text += f" Before it, the import takes {import_cost}."
         if timing.steps is not None:
             early, late = map(seconds_in_words, timing.steps)
             text += (
@@ -75,17 +76,24 @@ class Profile:
         """Return the tables of functions and lines by time, and of the named functions."""
         sections = []
         if self.time is not None:
-            found = self.time.stacks
+            time_stacks = self.time.stacks
             sections = [
-                _of_functions("Your functions", stacks.functions(found)),
-                _of_lines("Your lines", "time", stacks.lines(found), percent, SMALLEST_SHARE),
-                _of_functions("Libraries that your code calls", stacks.library_calls(found)),
+                _function_section("Your functions", stacks.functions(time_stacks)),
+                _line_section(
+                    "Your lines", "time", stacks.lines(time_stacks), percent, SMALLEST_SHARE
+                ),
+                _function_section(
+                    "Libraries that your code calls", stacks.library_calls(time_stacks)
+                ),
             ]
         columns = ("calls", "mean", "p95", "function", "file")
         rows = [
-            [f"{each.calls:,}", *_times(each), each.function, each.place] for each in self.timers
+            [f"{timer.calls:,}", *_format_times(timer), timer.function, timer.place]
+            for timer in self.timers
         ]
-        return [each for each in (*sections, Section("Timed", columns, rows, 3)) if each.rows]
+        return [
+            section for section in (*sections, Section("Timed", columns, rows, 3)) if section.rows
+        ]
 
     def memory_sections(self) -> list[Section]:
         """Return the tables of lines by memory."""
@@ -97,36 +105,38 @@ class Profile:
             "Lines whose memory stays after the run": stacks.holders(memory.after),
         }
         peak, growing, after = (
-            _of_lines(title, "memory", shares, bytes_in_words, SMALLEST_BYTES)
+            _line_section(title, "memory", shares, bytes_in_words, SMALLEST_BYTES)
             for title, shares in tables.items()
         )
         if after.rows == peak.rows:
             peak = replace(peak, title=f"{peak.title}, and still after the run")
             after = replace(after, rows=[])
-        return [each for each in (peak, growing, after) if each.rows]
+        return [section for section in (peak, growing, after) if section.rows]
 
     def advice(self) -> list[str]:
-        """Return what follows from the measurements."""
+        """Return the advice that follows from the measurements."""
         if self.time is None:
-            return ["Only time and memory are measured of a program that is started as a command."]
+            return [
+                "For a program that is started as a command, only time and memory are measured."
+            ]
         return [
-            *self._on_time(self.time),
-            *self._on_processors(),
-            *self._on_memory(),
+            *self._time_advice(self.time),
+            *self._cpu_advice(),
+            *self._memory_advice(),
             *on_warm_up(self.subject, self.timing),
-            *_on_method(self.time),
+            *_profiler_caveats(self.time),
         ]
 
     @property
     def growing(self) -> list[Share]:
-        """The lines that hold more at the end of the run than in its middle."""
+        """The lines that hold more memory at the end of the run than halfway through it."""
         if self.memory is None or self.memory.middle is None:
             return []
         return stacks.increase(self.memory.middle, self.memory.end)
 
-    def _on_time(self, time: TimeProfile) -> Iterator[str]:
+    def _time_advice(self, time: TimeProfile) -> Iterator[str]:
         if top := next(iter(stacks.functions(time.stacks)), None):
-            lines = (each for each in stacks.lines(time.stacks) if each.frame.whole == top.frame)
+            lines = (share for share in stacks.lines(time.stacks) if share.frame.whole == top.frame)
             text = f"{percent(top.own)} of the time is in {top.frame.function} ({top.frame.file})"
             if line := next(lines, None):
                 text += f", and {percent(line.own)} in its line {line.frame.line}"
@@ -143,7 +153,7 @@ class Profile:
                     "which your code calls. Call it less often, or with less data."
                 )
 
-    def _on_processors(self) -> Iterator[str]:
+    def _cpu_advice(self) -> Iterator[str]:
         run = self.timing.samples[0].first
         if run.other_cpu > NOTABLE_SHARE * run.wall:
             yield (
@@ -154,13 +164,17 @@ class Profile:
             share = percent(1 - run.cpu / run.undisturbed)
             yield f"For {share} of its time, the run does not compute. It sleeps, or waits for a file or a program."
 
-    def _on_memory(self) -> Iterator[str]:
+    def _memory_advice(self) -> Iterator[str]:
         if self.memory is None:
             return
-        staying = [each for each in stacks.holders(self.memory.after) if each.own >= NOTABLE_BYTES]
-        for frame, size, _ in (each for each in self.growing[:1] if each.own >= NOTABLE_BYTES):
+        retained = [
+            holder for holder in stacks.holders(self.memory.after) if holder.own >= NOTABLE_BYTES
+        ]
+        for frame, size, _ in (
+            holder for holder in self.growing[:1] if holder.own >= NOTABLE_BYTES
+        ):
             yield f"Memory grows by {bytes_in_words(size)} in the second half of the run, at {frame.place}."
-        for frame, size, _ in staying[:1]:
+        for frame, size, _ in retained[:1]:
             yield (
                 f"{bytes_in_words(size)} from {frame.place} stay in use after the run. "
                 "That is a leak or a cache, in your code or in a library that it calls."
@@ -168,10 +182,17 @@ class Profile:
 
 
 def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
-    """Time plain runs, and profile the time of further ones. The memory is left out: it takes longest.
+    """Time runs without a profiler, and then profile the time of additional runs.
+
+    Memory is not profiled here, because that takes the longest.
+
+    Args:
+        subject: the model version and the point to profile.
+        names: the functions whose calls are timed individually.
+        show: called with each progress message.
 
     Raises:
-        UserError: one of the `names` of functions is unknown.
+        UserError: a function in `names` is unknown.
         RunFailed: a run has failed.
     """
 
@@ -191,17 +212,17 @@ def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
     return Profile(subject, timing, seconds, profile_time(subject, timing), timers=timers)
 
 
-def _on_method(time: TimeProfile) -> Iterator[str]:
+def _profiler_caveats(time: TimeProfile) -> Iterator[str]:
     if time.n_samples is None:
         yield (
             "py-spy could not look at the model's process, so cProfile was used. "
-            "It knows no lines, and overstates small functions that are called often."
+            "It has no data on lines, and overstates small functions that are called often."
         )
     elif time.n_samples < FEW_SAMPLES:
         yield f"The run is so short that the shares rest on {time.n_samples} samples. Profile a larger one."
 
 
-def _of_functions(title: str, shares: Sequence[Share]) -> Section:
+def _function_section(title: str, shares: Sequence[Share]) -> Section:
     rows = [
         [percent(own), percent(total), frame.function, frame.file]
         for frame, own, total in shares[:SHOWN]
@@ -210,16 +231,20 @@ def _of_functions(title: str, shares: Sequence[Share]) -> Section:
     return Section(title, ("time", "total", "function", "file"), rows, 2)
 
 
-def _of_lines(
-    title: str, what: str, shares: Sequence[Share], in_words: Callable[[float], str], least: float
+def _line_section(
+    title: str,
+    quantity: str,
+    shares: Sequence[Share],
+    in_words: Callable[[float], str],
+    minimum: float,
 ) -> Section:
     rows = [
         [in_words(own), frame.place, frame.source]
         for frame, own, _ in shares[:SHOWN]
-        if own >= least
+        if own >= minimum
     ]
-    return Section(title, (what, "line", "code"), rows, 1)
+    return Section(title, (quantity, "line", "code"), rows, 1)
 
 
-def _times(timer: Timer) -> list[str]:
+def _format_times(timer: Timer) -> list[str]:
     return [seconds_in_words(x) if x else "-" for x in (timer.mean_seconds, timer.p95_seconds)]

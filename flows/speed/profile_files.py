@@ -1,4 +1,4 @@
-"""Write a profile as pages, text and JSON, and show it in the terminal."""
+"""Write a profile as HTML, text and JSON, and show it in the terminal."""
 
 from __future__ import annotations
 
@@ -36,27 +36,27 @@ def profile_files(profile: Profile) -> dict[str, str]:
         "" if time is None else flame_graph(by_function(time.stacks), f"Time of {name}", percent)
     )
     files = {
-        "time.html": _page(f"Time of {name}", sentences, graph, sections),
-        "time.txt": _text(sentences, sections),
+        "time.html": _render_page(f"Time of {name}", sentences, graph, sections),
+        "time.txt": _render_text(sentences, sections),
         "profile.json": json.dumps(_figures(profile), indent=1) + "\n",
     }
     if graph:
         files[FLAME_GRAPH] = graph
-    held = ""
+    memory_graph = ""
     sections = profile.memory_sections()
     if memory is not None:
-        held = flame_graph(memory.peak, f"Memory of {name} at its peak", bytes_in_words)
+        memory_graph = flame_graph(memory.peak, f"Memory of {name} at its peak", bytes_in_words)
         rows = [[f"{n:+,}", kind] for kind, n in memory.objects[:SHOWN_TYPES]]
         if rows:
             sections.append(Section("New objects", ("objects", "type"), rows, 1))
     return files | {
-        "memory.html": _page(f"Memory of {name}", sentences[:1], held, sections),
-        "growth.txt": _text(sentences[:1], sections),
+        "memory.html": _render_page(f"Memory of {name}", sentences[:1], memory_graph, sections),
+        "growth.txt": _render_text(sentences[:1], sections),
     }
 
 
 def show_profile(profile: Profile, console: Console) -> None:
-    """Print the tables, and then the advice, where the terminal keeps it in view."""
+    """Print the tables, and then the advice, which comes last so that it stays on the screen."""
     _print_sections([*profile.time_sections(), *profile.memory_sections()], console)
     console.print(for_terminal(profile.summary), soft_wrap=not console.is_terminal)
     for sentence in profile.advice():
@@ -76,7 +76,7 @@ def _print_sections(sections: Sequence[Section], console: Console) -> None:
         console.print(for_terminal(section.title, "bold"), table, "")
 
 
-def _text(sentences: Sequence[str], sections: Sequence[Section]) -> str:
+def _render_text(sentences: Sequence[str], sections: Sequence[Section]) -> str:
     text = StringIO()
     console = Console(file=text, width=160, color_system=None)
     for sentence in (*sentences, ""):
@@ -85,25 +85,31 @@ def _text(sentences: Sequence[str], sections: Sequence[Section]) -> str:
     return text.getvalue()
 
 
-def _page(title: str, sentences: Sequence[str], graph: str, sections: Sequence[Section]) -> str:
+def _render_page(
+    title: str, sentences: Sequence[str], graph: str, sections: Sequence[Section]
+) -> str:
     template = Environment(autoescape=True).from_string(TEMPLATE.read_text("utf-8"))
     return template.render(title=title, sentences=sentences, graph=graph, sections=sections)
 
 
 def _figures(profile: Profile) -> dict[str, Any]:
-    """Return everything as numbers: shares of the time, and bytes."""
+    """Return the whole profile as JSON-compatible numbers: shares of the time, and bytes."""
     time = profile.time
     memory = profile.memory
     steps = profile.timing.steps
-    found: dict[str, Any] = {
+    figures: dict[str, Any] = {
         "name": profile.subject.name,
         "timers": list(map(asdict, profile.timers)),
     }
     if steps is not None:
         slower = profile.timing.has_slower_steps
-        found["steps"] = {"early_seconds": steps[0], "late_seconds": steps[1], "get_slower": slower}
+        figures["steps"] = {
+            "early_seconds": steps[0],
+            "late_seconds": steps[1],
+            "get_slower": slower,
+        }
     if time is not None:
-        found["time"] = {
+        figures["time"] = {
             "profiler": "cProfile" if time.n_samples is None else "py-spy",
             "samples": time.n_samples,
             "functions": _rows(stacks.functions(time.stacks)),
@@ -111,22 +117,22 @@ def _figures(profile: Profile) -> dict[str, Any]:
             "libraries": _rows(stacks.library_calls(time.stacks)),
         }
     if memory is not None:
-        found["memory"] = {
+        figures["memory"] = {
             "peak": _rows(stacks.holders(memory.peak)),
             "growth": _rows(profile.growing),
             "after": _rows(stacks.holders(memory.after)),
         }
-    return found
+    return figures
 
 
 def _rows(shares: Sequence[Share]) -> list[dict[str, Any]]:
     return [
         {
-            "function": at.function,
-            "file": at.file,
-            "line": at.line or None,
+            "function": frame.function,
+            "file": frame.file,
+            "line": frame.line or None,
             "own": own,
             "total": total,
         }
-        for at, own, total in shares
+        for frame, own, total in shares
     ]

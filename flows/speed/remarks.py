@@ -1,4 +1,4 @@
-"""What a user must know to read a model's times. Each sentence follows from a measurement."""
+"""Notes that help to interpret a model's times. Each note follows from a measurement."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.timings import Timing
 
 NOTABLE = 0.3
-"""The share of a first run from which its warm-up is worth advice."""
+"""The share of a first run's time above which the warm-up gets a note."""
 
 
 def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
-    """Yield who pays for the warm-up, or why it is not known."""
+    """Yield a note if every run repeats a long warm-up, or if the warm-up is not measurable."""
     if (
         timing.warm_up
         and timing.warm_up > NOTABLE * median(timing.first)
@@ -26,7 +26,9 @@ def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
             "next. In an experiment, every run is such a first run. With isolation=none, each "
             "worker warms up only once; that is safe if runs change no global state."
         )
-    was_tried = len(timing.samples) > 1 and any(each.has_tried_second for each in timing.samples)
+    was_tried = len(timing.samples) > 1 and any(
+        sample.has_tried_second for sample in timing.samples
+    )
     if timing.warm_up is None and was_tried:
         yield (
             "The warm-up is part of the run's time, because a second run in the same process "
@@ -35,6 +37,6 @@ def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
 
 
 def on_outside_files(subjects: Sequence[Subject]) -> Iterator[str]:
-    """Yield a warning if runs have changed files that are in no copy."""
-    if names := sorted({name for each in subjects for name in each.written_outside}):
+    """Yield a warning if runs have written files outside their private copy of the project."""
+    if names := sorted({name for subject in subjects for name in subject.written_outside}):
         yield f"warning: the measured runs have written {listed(names)}, outside their copy of your folder."

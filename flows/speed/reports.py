@@ -1,4 +1,7 @@
-"""The benchmark report of a user's model. It has the form of quorumlab's own, so both share trends."""
+"""The benchmark report of a user's model.
+
+It has the same format as the report of quorumlab's benchmarks, so trends work for both.
+"""
 
 from __future__ import annotations
 
@@ -18,24 +21,24 @@ Row = dict[str, Any]
 def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
     """Return a report with the project's commit, and the libraries that the model has run with."""
     version = subject.loaded.checkout.version
-    about = {"model": name_of(subject.settings.program), "libraries": version.libraries}
-    about |= {"model_version": version.code}
-    return new_report(rows) | about | {"commit": version.commit, "is_dirty": version.is_dirty}
+    metadata = {"model": name_of(subject.settings.program), "libraries": version.libraries}
+    metadata |= {"model_version": version.code}
+    return new_report(rows) | metadata | {"commit": version.commit, "is_dirty": version.is_dirty}
 
 
 def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Row:
     """Return the figures of one point. `seconds` are the times of its runs without warm-up."""
-    figures = statistics([Reading(each, timing.peak_mb) for each in seconds])
-    apart = {
+    figures = statistics([Reading(duration, timing.peak_mb) for duration in seconds])
+    startup = {
         "import_seconds": timing.import_seconds,
         "import_rss_mb": timing.import_mb,
         "warm_up_seconds": timing.warm_up,
     }
-    return {"name": subject.name, "unit": "s", "success_rate": 1.0, **figures, **apart}
+    return {"name": subject.name, "unit": "s", "success_rate": 1.0, **figures, **startup}
 
 
 def comparison_row(subject: Subject, speed: Speed, reference: str) -> Row:
-    """Return today's figures at one point, with those of the reference under `against`."""
+    """Return the current figures of one point, with the reference's figures under `against`."""
     turns = speed.turns
     change = speed.change
     new, old = (

@@ -1,4 +1,4 @@
-"""From a configuration to what is measured: each point of today's version, and of an earlier one."""
+"""Build the subjects to measure: each point of the current version and of an earlier version."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ from quorumlab.sim_core.versions.git import commit_named, why_unreadable
 
 Composed = tuple[ExperimentConfig, list[Point]]
 Compose = Callable[[Sequence[str]], Composed]
-"""Composes the command's configuration anew, with further overrides."""
+"""Composes the command's configuration again, with additional overrides."""
 N_SEEDS = 200
-"""More samples than this take the same seeds again."""
+"""The number of distinct seeds. Further samples reuse the same seeds."""
 
 
 @dataclass(frozen=True)
 class Reference:
-    """The version that today's is compared with."""
+    """The earlier version with which the current version is compared."""
 
     name: str
-    """Such as `the experiment shop`, or `HEAD~1 (commit 0a1b2c3d)`."""
+    """The name in messages, such as `the experiment shop` or `HEAD~1 (0a1b2c3d)`."""
     earlier: Earlier
     overrides: Sequence[str] = ()
     points: Sequence[Mapping[str, Any]] = ()
@@ -49,7 +49,7 @@ class Reference:
 
     @property
     def has_draws(self) -> bool:
-        """Whether the runs of the experiment have values of their own."""
+        """Whether the experiment draws input values per run, for uncertainty or calibration."""
         keys = ("uncertainty.factors", "uncertainty.table", "calibrate.factors")
         return any(value_at(point, key) for point in self.points for key in keys)
 
@@ -57,14 +57,14 @@ class Reference:
         """Return the command's configuration with this version's files and defaults.
 
         Raises:
-            UserError: it cannot be loaded, or does not take the settings.
+            UserError: this version cannot be loaded, or does not accept the settings.
         """
         with self.naming_errors(), composing_with(self.earlier):
             return compose(self.overrides)
 
     @contextmanager
     def naming_errors(self) -> Iterator[None]:
-        """Say that an error of the block is about this version."""
+        """Prefix any `UserError` that the block raises with the name of this version."""
         try:
             yield
         except UserError as error:
@@ -90,7 +90,13 @@ def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
 def subjects_of(
     plan: Plan, points: Sequence[int], workspace: Path, version_name: str = ""
 ) -> Iterator[list[Subject]]:
-    """Yield a subject for each of these points. Their processes and copies last as long as the block.
+    """Yield a subject for each point. Processes and private copies end with the `with` block.
+
+    Args:
+        plan: the plan that contains the runs of the points.
+        points: the indices of the points in the plan.
+        workspace: the workspace folder.
+        version_name: how messages refer to this version, such as "in the experiment shop".
 
     Raises:
         UserError: a parameter is missing, or the version cannot be run any more.
@@ -100,16 +106,16 @@ def subjects_of(
     subjects = list[Subject]()
     try:
         with planning_cache(workspace):
-            for own in runs:
-                EXTERNAL.check(_settings(own[0].resolved()))
-        for own in runs:
-            settings = _settings(own[0])
+            for point_runs in runs:
+                EXTERNAL.check(_settings(point_runs[0].resolved()))
+        for point_runs in runs:
+            settings = _settings(point_runs[0])
             job = settings.hydra.job.model_dump_json()
             key = settings.frozen, settings.python, settings.program, job
             if key not in loaded_models:
                 loaded_models[key] = take_loaded_model(settings)
             loaded_models[key].process()
-            subjects.append(Subject(loaded_models[key], own, version_name))
+            subjects.append(Subject(loaded_models[key], point_runs, version_name))
         yield subjects
     finally:
         for loaded in loaded_models.values():
@@ -122,46 +128,56 @@ def _settings(spec: RunSpec) -> ExternalSettings:
 
 
 def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
-    """Return a point's runs, and further replicates unless the user has chosen its seeds or draws."""
-    runs = [spec for own in plan.runs.by_point if own.point == point for spec in own[:N_SEEDS]]
+    """Return a point's runs, extended to `N_SEEDS` unless the user chose seeds or draws."""
+    runs = [
+        spec
+        for point_runs in plan.runs.by_point
+        if point_runs.point == point
+        for spec in point_runs[:N_SEEDS]
+    ]
     if runs[0].drawn or _settings(runs[0]).seed_is_given:
         return runs
     return [replace(runs[0], replicate=number) for number in range(N_SEEDS)]
 
 
 def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
-    """Return the experiment of this name, or else the git revision.
+    """Return the reference for `name`: an experiment if one exists, or else a git revision.
 
     Raises:
-        UserError: it is neither, or the experiment has no stored version.
+        UserError: `name` is neither an experiment nor a revision, or the experiment has no stored
+            version.
     """
     experiments: list[Experiment] = []
     if Workspace(workspace.expanduser().absolute()).has_ledger:
         with opened(workspace) as (_, ledger):
             experiments = list(ledger.experiments())
-    if found := next((each for each in experiments if each.name == name), None):
-        return stored_reference(found, plan, workspace)
+    if match := next((experiment for experiment in experiments if experiment.name == name), None):
+        return stored_reference(match, plan, workspace)
     project = loaded_model_of(_settings(plan.runs[0].spec)).checkout.project
     if commit := commit_named(project, name):
         title = f"commit {commit[:8]}" if commit.startswith(name) else f"{name} ({commit[:8]})"
         return Reference(title, Commit(commit))
-    similar = did_you_mean(similar_names(name, [each.name for each in experiments]), "; ")
+    similar = did_you_mean(
+        similar_names(name, [experiment.name for experiment in experiments]), "; "
+    )
     if reason := why_unreadable(project):
         raise UserError(
-            f"--against {shown(name)} is no experiment in {workspace}{similar}",
+            f"--against {shown(name)} is not an experiment in {workspace}{similar}",
             advice=f"If it is a revision, repair git first. It cannot read {project}: {reason}",
         )
     raise UserError(
-        f"--against {shown(name)} is no experiment in {workspace}, and no git revision of {project}{similar}",
+        f"--against {shown(name)} is not an experiment in {workspace}, and not a git revision "
+        f"of {project}{similar}",
         advice="Name a commit, a branch or a tag, such as HEAD, or an experiment of quorumlab status",
     )
 
 
 def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Reference:
-    """Return the version that an experiment has run. Its model may be in another file than today's.
+    """Return the version that an experiment ran. Its model may be in a different file now.
 
     Raises:
-        UserError: it has no stored version, or several models of which none is today's.
+        UserError: the experiment has no stored version, or it ran several models that do not
+            include the current model.
     """
     points = [experiment.config | point["settings"] for point in experiment.points]
     if not all(point.get("frozen") for point in points):
@@ -169,11 +185,11 @@ def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Ref
             f"the experiment {experiment.name} has no stored version of a model of your own",
             advice="Compare with a git revision, or with an experiment of your model",
         )
-    place = workspace.expanduser().absolute()
+    folder = workspace.expanduser().absolute()
     name = f"the experiment {experiment.name}"
-    programs = {moved_program(point["program"], place) for point in points}
+    programs = {moved_program(point["program"], folder) for point in points}
     stored = Stored({name_of(point["program"]): point["frozen"] for point in points})
-    if {_settings(own.pattern).program for own in plan.runs.by_point} <= programs:
+    if {_settings(point_runs.pattern).program for point_runs in plan.runs.by_point} <= programs:
         return Reference(name, stored, points=points)
     if len(programs) > 1:
         raise UserError(

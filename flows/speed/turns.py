@@ -1,4 +1,4 @@
-"""Take samples of several subjects in turns, so that a busy machine slows them all alike."""
+"""Sample several subjects alternately, so that a busy machine slows them all equally."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.timings import Turns
 
 Show = Callable[[str], object]
-"""Tells the user what is being done."""
+"""A callback that shows a progress message to the user."""
 
 
 def take_turns(
@@ -17,9 +17,16 @@ def take_turns(
     show: Show,
     turns: Turns | None = None,
 ) -> Turns:
-    """Give each subject the same seeds. Every other turn goes backwards, so that none is always first.
+    """Sample the subjects alternately, with the same seeds for each subject.
 
-    Pass `turns` to keep the samples that were taken before an error.
+    Every second turn runs in reverse order, so that no subject is always first.
+
+    Args:
+        subjects: the subjects to time.
+        is_enough: called after each turn. Sampling stops when it returns True.
+        show: called with each progress message.
+        turns: the object that collects the samples. Pass it to keep the samples that were taken
+            before an exception.
 
     Raises:
         RunFailed: a run has failed.

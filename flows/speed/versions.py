@@ -1,16 +1,19 @@
-"""Compare today's version of a model with an earlier one: in speed, and in results.
+"""Compare the current version of a model with an earlier version, in speed and in results.
 
-`compare_speed` takes *pairs*: a sample of each version with the same seed. It takes at least 6 and at
-most 40, and stops in between when the interval of the ratio is narrow, or when after 10 pairs it lies on
-one side of the threshold. It stops only after an even number, so that each version was first equally
-often. If every run of an experiment would repeat a warm-up, the verdict includes that warm-up.
+`compare_speed` takes *pairs*: a sample of each version with the same seed. It takes at least 6 and
+at most 40 pairs. It stops early when the confidence interval of the time ratio is narrow, or when,
+after 10 pairs, the interval lies entirely on one side of the threshold. It stops only after an even
+number of pairs, so that each version goes first equally often. If every run of an experiment would
+repeat a warm-up, the verdict includes that warm-up.
 
-`compare_results` executes both versions with those seeds, and stops at the first seed that differs.
-A difference need not come from the edit: a log file may hold the time of day. So each version is then
-executed once more, and whatever differs from its own repetition is *unsteady*. Unsteady things, and
-others that could not be compared, are named, and the results are then not called identical:
+`compare_results` executes both versions with the same seeds, and stops at the first seed whose
+results differ. A difference need not come from the edit: a log file may contain the time of day.
+Each version is therefore executed once more, and any result that differs between two executions of
+the same version is *unsteady*. Unsteady results, and other results that could not be compared, are
+listed, and the versions' results are then not reported as identical:
 
-    Not compared, because it differs between two runs of one version with one seed: the file log.txt.
+    Not compared, because it differs between two runs of one version with one seed: the file
+    log.txt.
     All other results are identical. Compared with 6 seeds: fish, the table boats.
 """
 
@@ -47,14 +50,14 @@ class Rule:
     threshold: float = THRESHOLD
     alpha: float = ALPHA
     repeat: int | None = None
-    """The number of pairs. By default, they are taken until the answer is clear."""
+    """The number of pairs. By default, pairs are taken until the verdict is clear."""
     seconds: float = MAX_SECONDS
     """After this time, a point gets no more pairs than `MIN_PAIRS`."""
 
 
 @dataclass(frozen=True)
 class Speed:
-    """The samples of two versions at one point. Today's comes first."""
+    """The samples of two versions at one point. The current version comes first."""
 
     turns: Turns
     rule: Rule
@@ -63,16 +66,16 @@ class Speed:
     @property
     def counts_warm_up(self) -> bool:
         """Whether there is a warm-up that each run of an experiment has to repeat."""
-        return not self.shares_process and any(each.warm_up for each in self.turns.timings)
+        return not self.shares_process and any(timing.warm_up for timing in self.turns.timings)
 
     @property
     def times(self) -> list[list[float]]:
-        """The seconds that decide."""
+        """The times in seconds on which the verdict is based, as one list for each version."""
         return self.turns.cold if self.counts_warm_up else self.turns.warm or self.turns.cold
 
     @property
     def change(self) -> Change:
-        """Today's time divided by the earlier one."""
+        """The current version's time divided by the earlier version's time."""
         return self._change(self.times)
 
     @property
@@ -89,14 +92,21 @@ class Speed:
 def compare_speed(
     new: Subject, old: Subject, rule: Rule, show: Show, clock: Callable[[], float] = time.monotonic
 ) -> Speed:
-    """Time two versions in turns. If a subject runs out of time, the pairs so far count.
+    """Time two versions alternately. If time runs out, the pairs taken so far are used.
+
+    Args:
+        new: the current version.
+        old: the earlier version, at the same point.
+        rule: the threshold, the significance level and the limits of the comparison.
+        show: called with each progress message.
+        clock: returns the current time in seconds.
 
     Raises:
         RunFailed: a run has failed.
         OutOfTime: there was no time for a single pair.
     """
     shares_process = new.shares_process and old.shares_process
-    end = clock() + rule.seconds
+    deadline = clock() + rule.seconds
 
     def is_enough(turns: Turns) -> bool:
         if rule.repeat is not None:
@@ -106,7 +116,7 @@ def compare_speed(
         change = Speed(turns, rule, shares_process).change
         is_clear = not change.low <= 1 + rule.threshold <= change.high
         is_narrow = change.high < NARROW * change.low and change.verdict != Verdict.UNDECIDED
-        is_over = turns.n >= MAX_PAIRS or clock() > end
+        is_over = turns.n >= MAX_PAIRS or clock() > deadline
         return is_over or is_narrow or (is_clear and turns.n >= USUAL_PAIRS)
 
     turns = Turns(2)
@@ -123,12 +133,12 @@ class Sameness:
     """Whether two versions give the same results at one point."""
 
     n_seeds: int = 0
-    """The seeds that were compared. The first that shows a difference is the last."""
+    """The number of seeds that were compared. The comparison stops at the first difference."""
     found: Sequence[Mismatch] = ()
     seed: int | None = None
     """The model's seed in the run that differs."""
     unsteady: set[str] = field(default_factory=set)
-    """What differs between two runs of one version with one seed, and so cannot be compared."""
+    """Results that cannot be compared, as they vary with the same version and seed."""
     not_kept: set[str] = field(default_factory=set)
     """Returned values that are neither metrics nor tables."""
     lost_tables: set[str] = field(default_factory=set)
@@ -152,16 +162,16 @@ class Sameness:
         }
 
     def sentences(self) -> list[str]:
-        """Return what differs, and what could not be compared."""
+        """Return sentences on the results that differ or could not be compared."""
         parts = []
         if self.found:
             first, *others = self.found
             text = f"The results differ. With the seed {self.seed}, {first}."
             if others:
-                names = [each.name for each in others[:SHOWN]]
+                names = [mismatch.name for mismatch in others[:SHOWN]]
                 more = f" and {len(others) - SHOWN} more" if len(others) > SHOWN else ""
                 text += f" Also different: {listed(names)}{more}."
-            if all(each.is_rounding for each in self.found):
+            if all(mismatch.is_rounding for mismatch in self.found):
                 text += " All values agree to nine digits, so the cause may be rounding."
             parts.append(text)
         for reason, left_out in self._gaps.items():
@@ -171,13 +181,19 @@ class Sameness:
             return parts
         if not (same := sorted(self.covered - self.unsteady)):
             return [*parts, "No result could be compared."]
-        start = "All other results are identical. " if parts else ""
+        prefix = "All other results are identical. " if parts else ""
         seeds = f"{self.n_seeds} seeds" if self.n_seeds > 1 else f"{self.n_seeds} seed"
-        return [*parts, f"{start}Compared with {seeds}: {listed(same)}."]
+        return [*parts, f"{prefix}Compared with {seeds}: {listed(same)}."]
 
 
 def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sameness:
     """Execute both versions as experiments do, and compare every step's metrics, tables and files.
+
+    Args:
+        new: the current version.
+        old: the earlier version, at the same point.
+        n_seeds: the maximum number of seeds to compare.
+        show: called with each progress message.
 
     Raises:
         RunFailed: a run has failed.
@@ -188,26 +204,28 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
         number = sameness.n_seeds
         sameness.n_seeds = sameness.n_seeds + 1
         show(f"results of seed {number + 1} of {n_seeds}, {new.name}")
-        then, now = (each.results(number, keeps_all=True) for each in (old, new))
-        differing, compared = mismatches(now, then)
-        found = [each for each in differing if each.name not in sameness.unsteady]
-        for subject, first in ((old, then), (new, now)) if found else ():
-            again = subject.results(number, keeps_all=True)
-            sameness.unsteady |= {each.name for each in mismatches(again, first)[0]}
-        sameness.not_kept |= _warned_of(["not-kept"], now, then)
+        old_run, new_run = (version.results(number, keeps_all=True) for version in (old, new))
+        differing, compared = mismatches(new_run, old_run)
+        differences = [mismatch for mismatch in differing if mismatch.name not in sameness.unsteady]
+        for subject, first in ((old, old_run), (new, new_run)) if differences else ():
+            repeated = subject.results(number, keeps_all=True)
+            sameness.unsteady |= {mismatch.name for mismatch in mismatches(repeated, first)[0]}
+        sameness.not_kept |= _warning_subjects(["not-kept"], new_run, old_run)
         # Strings are compared only in a run without numbers (`sim_core/runs/same_run.py`).
-        for run in (now, then):
+        for run in (new_run, old_run):
             strings = run.details.get("categories", {}).keys() - run.metrics.keys()
             sameness.not_kept |= strings if run.metrics else set()
-        sameness.lost_tables |= _warned_of(LOST_TABLES, now, then)
+        sameness.lost_tables |= _warning_subjects(LOST_TABLES, new_run, old_run)
         sameness.outside = new.written_outside | old.written_outside
         sameness.covered |= compared
-        sameness.found = [each for each in found if each.name not in sameness.unsteady]
-        sameness.seed = now.details["seed"] if sameness.found else None
+        sameness.found = [
+            mismatch for mismatch in differences if mismatch.name not in sameness.unsteady
+        ]
+        sameness.seed = new_run.details["seed"] if sameness.found else None
     return sameness
 
 
-def _warned_of(codes: Sequence[str], *runs: Progress) -> set[str]:
-    stored = (from_stored(each) for run in runs for each in run.details.get("warnings", ()))
-    doubts = (each for each in stored if isinstance(each, Doubt) and each.code in codes)
-    return {name for doubt in doubts for name in doubt.subjects}
+def _warning_subjects(codes: Sequence[str], *runs: Progress) -> set[str]:
+    stored = (from_stored(entry) for run in runs for entry in run.details.get("warnings", ()))
+    matching = (entry for entry in stored if isinstance(entry, Doubt) and entry.code in codes)
+    return {name for warning in matching for name in warning.subjects}

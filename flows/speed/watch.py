@@ -1,17 +1,18 @@
-"""After a change of the model's source code, time a night's version beside that of its reference.
+"""Compare the speed of a scheduled experiment with its reference, after the source code changed.
 
 The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
-the nights of a study measure the same ones. A point is skipped if its comparison cannot fit into the
-remaining time: a model that takes 3 s to import and 2 s to run needs 14 x 5 s, which is more than a
-minute. When the time is over all the same, the run at hand is stopped. The night names the points whose
-speed it does not know.
+all experiments of a scheduled study measure the same points. A point is skipped if its comparison
+cannot fit into the remaining time: a model that takes 3 s to import and 2 s to run needs 14 x 5 s,
+which is more than a minute. If the budget runs out anyway, the current run is stopped. The
+experiment's `Night` record lists the points whose speed is unknown.
 
-As with results, a point keeps the reference of its speed, so that small slowdowns add up until they
-are seen. The reference moves when the point is faster, when it has been reported as slower, and
-when data alone have changed, because the work is then another.
+As with results, a point keeps the same reference for its speed, so that small slowdowns accumulate
+until they are detected. The reference moves to the current experiment when the point is faster,
+when the point has been reported as slower, and when only data files have changed, because the
+workload is then different.
 
-A slowdown does not fail a night, because `fail_on_worse` (`flows/deployed/study.py`) was released as a
-check of results.
+A slowdown does not fail a scheduled experiment, because `fail_on_worse` (`flows/deployed/study.py`)
+was released as a check of results only.
 """
 
 from __future__ import annotations
@@ -54,28 +55,28 @@ from quorumlab.tasks.history.nights import SPEED_FOLDER, Night
 from quorumlab.tasks.read_table import ENDINGS
 
 MAX_POINTS = 8
-"""Of more points, this many are timed, evenly spread from the first to the last."""
+"""The maximum number of timed points. They are spread evenly from the first to the last."""
 FEWEST_RUNS = 2 + 2 * MIN_PAIRS
 """A point needs time for this many runs: one to try each version, and the pairs of a comparison."""
 
 
 class _NotTimed(Exception):
-    """Timing could change a file of the user's."""
+    """Raised if timing the model could change one of the user's files."""
 
 
 @dataclass
 class _Findings:
-    """What the timing has found so far."""
+    """The results of the timing so far."""
 
     verdicts: dict[str, Verdict] = field(default_factory=dict)
-    """By the label of the point."""
+    """The verdict of each timed point, by label."""
     rows: list[Row] = field(default_factory=list)
     report: Row = field(default_factory=dict)
     slower: list[str] = field(default_factory=list)
     others: list[str] = field(default_factory=list)
     files: dict[str, str] = field(default_factory=dict)
     skipped: dict[str, float] = field(default_factory=dict)
-    """The least seconds that each skipped point would need."""
+    """The minimum time in seconds that each skipped point would need."""
 
 
 def with_speed(
@@ -86,24 +87,39 @@ def with_speed(
     log: Callable[[str], object],
     clock: Callable[[], float] = time.monotonic,
 ) -> Night:
-    """Return a night that also says how the speed has changed, if the source code of its model has changed.
+    """Add the change in speed to a scheduled experiment, if the model's source code has changed.
 
-    A night also times its model if the study has got another budget, to decide what was left open.
-    The night's results have their verdict already, so a timing that fails only becomes a note.
+    The model is also timed if the study's time budget has changed, to decide the points that were
+    left open. The experiment's results already have their verdict, so a failed timing only adds a
+    note.
+
+    Args:
+        night: the record of the scheduled experiment.
+        config: the experiment's configuration.
+        points: the experiment's points.
+        compose: composes the configuration again, for the earlier version.
+        log: called with each progress message or warning.
+        clock: returns the current time in seconds, for the budget.
+
+    Returns:
+        A copy of `night` with the findings on speed, or `night` itself if there is nothing to add.
     """
     if night.reference is None:
         return night
     with opened(config.workspace) as (workspace, ledger):
         last, tonight = (find_experiment(ledger, name) for name in (night.reference, night.name))
-        then, now = (version_of(ledger.workspace, each.config) for each in (last, tonight))
-        if then is None or now is None:
+        old_version, new_version = (
+            version_of(ledger.workspace, experiment.config) for experiment in (last, tonight)
+        )
+        if old_version is None or new_version is None:
             return night
-        changed = _changed_files(then, now)
-        # Only data files have changed. The work is then another, so tonight becomes the reference.
+        changed = _changed_files(old_version, new_version)
+        # Only data files have changed. The workload is then different, so this experiment becomes
+        # the reference.
         if changed and all(name.lower().endswith(ENDINGS) for name in changed):
             return night.model_copy(update={"speed_held": {}})
-        asked = config.comparison.timing_seconds
-        has_new_budget = asked != readable_config(last).comparison.timing_seconds
+        requested = config.comparison.timing_seconds
+        has_new_budget = requested != readable_config(last).comparison.timing_seconds
         if not changed and not (has_new_budget and night.speed_held):
             return night
         records = collect_results(ledger, night.name, with_series=False).records
@@ -113,44 +129,44 @@ def with_speed(
         }
     run_seconds = sum(r.wall_seconds for r in records)
     night_seconds = night.decided_at - tonight.created_at
-    seconds = seconds_for_timing(asked, run_seconds, night_seconds)
+    seconds = seconds_for_timing(requested, run_seconds, night_seconds)
     if not seconds:
         return night
     budget = Budget(seconds, clock)
-    found = _Findings()
-    watch = _Watch(night, config, compose, references, budget, log, found)
+    findings = _Findings()
+    watch = _Watch(night, config, compose, references, budget, log, findings)
     try:
         plan = plan_of(config, points)
-        chosen = _chosen(plan)
+        chosen = _choose_points(plan)
         references = {plan.labels[point]: references[plan.labels[point]] for point in chosen}
         with suppress(OutOfTime):
             watch.time_points(plan, chosen, _shortest_runs(records))
     except (_NotTimed, UserError, RunFailed) as error:
         # An earlier version that cannot be timed must not stay the reference for good.
-        references = {label: references[label] for label in found.verdicts}
-        which = "of the other points " if found.verdicts else ""
-        note = f"The speed {which}was not compared: {shortened(str(error), 500)}"
+        references = {label: references[label] for label in findings.verdicts}
+        qualifier = "of the other points " if findings.verdicts else ""
+        note = f"The speed {qualifier}was not compared: {shortened(str(error), 500)}"
         night = night.model_copy(update={"notes": (*night.notes, note)})
-    if found.rows:
-        _publish(night, config, workspace, found, log)
-    return _with_findings(night, found, references, budget)
+    if findings.rows:
+        _publish(night, config, workspace, findings, log)
+    return _with_findings(night, findings, references, budget)
 
 
 def _with_findings(
-    night: Night, found: _Findings, references: Mapping[str, Experiment], budget: Budget
+    night: Night, findings: _Findings, references: Mapping[str, Experiment], budget: Budget
 ) -> Night:
-    verdicts = {label: found.verdicts.get(label, Verdict.UNDECIDED) for label in references}
+    verdicts = {label: findings.verdicts.get(label, Verdict.UNDECIDED) for label in references}
     unknown = [label for label, verdict in verdicts.items() if verdict == Verdict.UNDECIDED]
     held = {
         label: references[label].name
         for label, verdict in verdicts.items()
         if verdict in (Verdict.WITHIN, Verdict.UNDECIDED)
     }
-    others = list(found.others)
-    if not_timed := [label for label in references if label not in found.verdicts]:
+    others = list(findings.others)
+    if not_timed := [label for label in references if label not in findings.verdicts]:
         others.append(f"Not timed: {listed(not_timed)}")
-    if found.skipped:
-        others.append(f"That would take at least {in_units(sum(found.skipped.values()))}")
+    if findings.skipped:
+        others.append(f"That would take at least {in_units(sum(findings.skipped.values()))}")
     if unknown:
         others.append(
             f"The timing may take {in_units(budget.seconds)}. To allow more, set "
@@ -158,7 +174,7 @@ def _with_findings(
         )
     return night.model_copy(
         update={
-            "slower": tuple(found.slower),
+            "slower": tuple(findings.slower),
             "speed": tuple(others),
             "speed_undecided": tuple(unknown),
             "speed_held": held,
@@ -166,36 +182,39 @@ def _with_findings(
     )
 
 
-def _changed_files(then: Version, now: Version) -> set[str]:
-    if then.code == now.code:
+def _changed_files(old: Version, new: Version) -> set[str]:
+    if old.code == new.code:
         return set()
-    return {name for name, _ in then.meanings.items() ^ now.meanings.items()}
+    return {name for name, _ in old.meanings.items() ^ new.meanings.items()}
 
 
 def _shortest_runs(records: Sequence[RunRecord]) -> dict[str, float]:
-    """Return the seconds of each point's quickest run. A worker's first run also loads the model."""
+    """Return each point's shortest run time, as a worker's first run also loads the model."""
     by_time = sorted(records, key=lambda run: -run.wall_seconds)
     return {run.label: run.wall_seconds for run in by_time}
 
 
-def _chosen(plan: Plan) -> list[int]:
+def _choose_points(plan: Plan) -> list[int]:
     """Return the points to time. The first and the last come first, in case time runs out."""
     n = len(plan.labels)
-    spread = [round(each) for each in np.linspace(0, n - 1, min(n, MAX_POINTS))]
+    spread = [round(position) for position in np.linspace(0, n - 1, min(n, MAX_POINTS))]
     return list(dict.fromkeys([0, n - 1, *spread]))
 
 
 def _expect_no_harm(subject: Subject) -> None:
-    """Nothing that tonight's runs have written may be written again, least of all by an earlier version."""
+    """Check that timing cannot overwrite files that the scheduled experiment has written.
+
+    Overwriting them with the output of an earlier version would be especially harmful.
+    """
     if not subject.settings.check_seed:
         raise _NotTimed("check_seed=false says that runs must not be repeated")
     if subject.is_python:
         try:
             subject.first_results = subject.results(0, is_protected=True)
         except RunFailed as error:
-            first = error.problem.partition("\n")[0]
+            first_line = error.problem.partition("\n")[0]
             raise _NotTimed(
-                f"in a trial that must stay in its copy of the project, {first}"
+                f"in a trial that must stay in its copy of the project, {first_line}"
             ) from error
         names = sorted(subject.written_outside)  # the model may have caught the error
     else:
@@ -206,7 +225,10 @@ def _expect_no_harm(subject: Subject) -> None:
 
 @dataclass(frozen=True)
 class _Watch:
-    """The timing of one night. It adds to `found` as it goes, so an interruption loses nothing."""
+    """The timing of one scheduled experiment.
+
+    Results are added to `found` immediately, so an interruption loses nothing.
+    """
 
     night: Night
     config: ExperimentConfig
@@ -219,34 +241,38 @@ class _Watch:
     def time_points(
         self, plan: Plan, chosen: Sequence[int], run_seconds: Mapping[str, float]
     ) -> None:
-        """Time each chosen point for which there is time, and profile the first that is slower."""
+        """Time each chosen point that fits the budget, and profile the first slower point."""
         versions: dict[str, list[Subject]] = {}
         with ExitStack() as stack:
 
             def subjects(experiment: Experiment | None) -> list[Subject]:
-                """Start tonight's version, or an earlier one, when it is first needed."""
+                """Start an experiment's version on first use. None means the current version."""
                 name = experiment.name if experiment else ""
                 if name not in versions:
                     self.budget.check()
-                    versions[name] = stack.enter_context(self._started(plan, chosen, experiment))
+                    versions[name] = stack.enter_context(
+                        self._start_subjects(plan, chosen, experiment)
+                    )
                 return versions[name]
 
-            for place, label in enumerate(plan.labels[point] for point in chosen):
+            for index, label in enumerate(plan.labels[point] for point in chosen):
                 needed = FEWEST_RUNS * run_seconds[label]
                 if needed <= self.budget.left:  # each sample also imports the model
-                    needed += 2 * MIN_PAIRS * subjects(None)[place].loaded.start_seconds
+                    needed += 2 * MIN_PAIRS * subjects(None)[index].loaded.start_seconds
                 if needed > self.budget.left:
                     self.found.skipped[label] = needed
                     continue
-                before = self.references[label]
-                new = self._tried(subjects(None)[place])
-                old = self._tried(subjects(before)[place])
+                reference = self.references[label]
+                new = self._check_subject(subjects(None)[index])
+                old = self._check_subject(subjects(reference)[index])
                 old.script(0)
                 expect_own_files(new, old)
-                share = self.budget.left / (len(chosen) - place)
-                self._time(new, old, before.name, Rule(alpha=ALPHA / len(chosen), seconds=share))
+                share = self.budget.left / (len(chosen) - index)
+                self._time_point(
+                    new, old, reference.name, Rule(alpha=ALPHA / len(chosen), seconds=share)
+                )
 
-    def _started(
+    def _start_subjects(
         self, plan: Plan, chosen: Sequence[int], experiment: Experiment | None
     ) -> AbstractContextManager[list[Subject]]:
         workspace = self.config.workspace
@@ -256,28 +282,28 @@ class _Watch:
         old_plan = plan_of(*reference.compose(self.compose))
         return subjects_of(old_plan, chosen, workspace, f"in {reference.name}")
 
-    def _tried(self, subject: Subject) -> Subject:
+    def _check_subject(self, subject: Subject) -> Subject:
         self.budget.check()
         subject.interrupt = self.budget.check
         _expect_no_harm(subject)
         return subject
 
-    def _time(self, new: Subject, old: Subject, reference: str, rule: Rule) -> None:
-        found = self.found
+    def _time_point(self, new: Subject, old: Subject, reference: str, rule: Rule) -> None:
+        findings = self.found
         self.log(f"timing {new.label} beside its version in {reference}")
         speed = compare_speed(new, old, rule, lambda _: self.budget.check(), self.budget.clock)
         row = comparison_row(new, speed, f"the experiment {reference}")
-        found.rows.append(row | {"point": new.label})
-        found.report = model_report(new, found.rows)
-        found.verdicts[new.label] = speed.change.verdict
+        findings.rows.append(row | {"point": new.label})
+        findings.report = model_report(new, findings.rows)
+        findings.verdicts[new.label] = speed.change.verdict
         sentence = f"{new.label} is {speed.change}"
         if reference != self.night.reference:
             sentence += f", compared with {reference}"
         if speed.change.verdict != Verdict.SLOWER:
-            found.others.append(sentence)
+            findings.others.append(sentence)
             return
-        found.slower.append(sentence)
-        if len(found.slower) == 1:
+        findings.slower.append(sentence)
+        if len(findings.slower) == 1:
             self._profile(new)
 
     def _profile(self, subject: Subject) -> None:
@@ -296,22 +322,24 @@ def _publish(
     night: Night,
     config: ExperimentConfig,
     workspace: Workspace,
-    found: _Findings,
+    findings: _Findings,
     log: Callable[[str], object],
 ) -> None:
-    report = found.report | {
-        "sentences": [*found.slower, *found.others],
+    report = findings.report | {
+        "sentences": [*findings.slower, *findings.others],
         "title": night.name,
         "study": night.study,
         "night": night.name,
     }
-    kept = keep_report(report, workspace.folder)
+    report_file = keep_report(report, workspace.folder)
     folder = workspace.experiment(night.name)
-    paths = _write(folder, found.files | {"benchmark.json": kept.read_text("utf-8")})
+    paths = _write_speed_files(
+        folder, findings.files | {"benchmark.json": report_file.read_text("utf-8")}
+    )
     publish_report(report, paths, workspace.folder, config.tracking, lambda text: log(text.plain))
 
 
-def _write(folder: Path, files: dict[str, str]) -> list[Path]:
+def _write_speed_files(folder: Path, files: dict[str, str]) -> list[Path]:
     with ResultFolder(folder).recording():
         for name, content in files.items():
             write_whole(folder / SPEED_FOLDER / name, content)

@@ -29,7 +29,14 @@ PRIORS = "calibrate.factors={parameters.speed: {low: 1, high: 2}, parameters.arr
 
 
 def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) -> Reading:
-    """Measure `quorumlab run` with replicates of the built-in model."""
+    """Measure `quorumlab run` with replicates of the built-in model.
+
+    Args:
+        runs: the number of replicates.
+        *overrides: further arguments for `quorumlab run`.
+        nodes: the number of nodes in the network.
+        steps: the number of steps in each run.
+    """
     size = f"{{nodes: {nodes}, flows_per_node: 20, steps: {steps}}}"
     return run_program(f"experiment.replicates={runs}", f"simulation={size}", *overrides)
 
@@ -57,7 +64,7 @@ class Programs:
 
     scale: float = 1
     overrides: tuple[str, ...] = ()
-    """For quorumlab, not for the references."""
+    """Overrides for `quorumlab run`. They do not apply to references that run without quorumlab."""
 
     def cases(self) -> dict[str, Case]:
         """Return the cases by the names under which they are chosen."""
@@ -85,7 +92,7 @@ class Programs:
         return {case.name: self._labelled(case) for case in cases}
 
     def _labelled(self, case: Case) -> Case:
-        """Add scale and overrides to the names, so that only like is compared with like."""
+        """Add scale and overrides to the names, so that only equivalent cases are compared."""
         size = [] if self.scale == 1 else [f"x{self.scale:g}"]
         name = " ".join([case.name, *size, *self.overrides])
         reference = case.reference
@@ -107,14 +114,14 @@ class Programs:
         return Case(name, "s", sample, reference, self._smallest_network(*settings))
 
     def _everyday(self, shape: str, script: str) -> Case:
-        by_hand = partial(run_module, everyday.__name__, shape)
-        warm_up = partial(run_module, everyday.__name__, "start", "0")  # it has the same imports
-        reference = Case(script, "s", partial(by_hand, str(self.scale)), warm_up=warm_up)
+        run_script = partial(run_module, everyday.__name__, shape)
+        warm_up = partial(run_module, everyday.__name__, "start", "0")  # same imports, little work
+        reference = Case(script, "s", partial(run_script, str(self.scale)), warm_up=warm_up)
         return Case(f"everyday_{shape}", "s", self._sweep_of(shape), reference, self._tiny_shape())
 
     def _start(self) -> Case:
-        by_hand = partial(run_module, USUAL_STACK, str(self.scale))
-        reference = Case("usual_stack", "s", by_hand, warm_up=by_hand)
+        run_script = partial(run_module, USUAL_STACK, str(self.scale))
+        reference = Case("usual_stack", "s", run_script, warm_up=run_script)
         return Case("start", "s", self._sweep_of("start"), reference, self._tiny_shape())
 
     def _sweep_of(self, shape: str) -> Callable[[], Reading]:
@@ -137,13 +144,13 @@ class Programs:
         return per_further_run({runs: run_network(runs, *self.overrides) for runs in sizes})
 
     def _draws(self, name: str, unit: str) -> Case:
-        """Compare replicates that each draw an input with plain ones, at two points."""
+        """Compare replicates that each draw an input with plain replicates, at two points."""
 
         def measure(*settings: str) -> Reading:
-            found = run_shape(
+            reading = run_shape(
                 shapes(self.scale)["replicates"], NO_ISOLATION, *settings, *self.overrides
             )
-            return found._replace(value=found.peak_rss_mb) if unit == "MB" else found
+            return reading._replace(value=reading.peak_rss_mb) if unit == "MB" else reading
 
         plain = " ".join([f"plain_for_{name}", *self.overrides])
         reference = Case(plain, unit, measure, warm_up=self._tiny_shape())
@@ -166,8 +173,8 @@ class Programs:
 
     def _memory(self) -> Case:
         def peak(scale: float) -> Reading:
-            found = run_shape(shapes(scale)["series"], *self.overrides)
-            return found._replace(value=found.peak_rss_mb)
+            reading = run_shape(shapes(scale)["series"], *self.overrides)
+            return reading._replace(value=reading.peak_rss_mb)
 
         name = " ".join(["memory_series_once", *self.overrides])  # this reference is quorumlab too
         reference = Case(name, "MB", partial(peak, self.scale), warm_up=self._tiny_shape())
@@ -176,10 +183,10 @@ class Programs:
 
 
 def per_further_run(samples: dict[int, Reading]) -> Reading:
-    """Return the driver's milliseconds for each further run, given samples by their number of runs.
+    """Return the driver's milliseconds per additional run, from samples keyed by number of runs.
 
     Raises:
-        UserError: the samples have one size.
+        UserError: all samples have the same number of runs.
 
     >>> per_further_run({100: Reading(9, 300, 5.0), 1100: Reading(20, 310, 7.0)}).value
     2.0
@@ -227,8 +234,16 @@ def choose_cases(
 ) -> list[Case]:
     """Return the named cases, the default cases, or one case of the given size.
 
+    Args:
+        names: the names of the cases. If empty, the default cases are chosen.
+        agents: the number of nodes of a single case of the built-in model. If `agents` or `steps`
+            is given, that case replaces `names`.
+        steps: the number of steps of that single case.
+        scale: the factor by which the size of whole-program cases is multiplied.
+        overrides: KEY=VALUE overrides for whole-program cases.
+
     Raises:
-        UserError: there is no such case, or it takes no scale and no overrides.
+        UserError: a case is unknown, or does not accept a scale or overrides.
     """
     programs = Programs(scale, tuple(overrides)).cases()
     known = {case.name: case for case in PARTS} | programs

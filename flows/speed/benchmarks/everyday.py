@@ -1,4 +1,7 @@
-"""Everyday sweeps, and what a user would write instead: `python -m THIS_MODULE SHAPE SCALE`."""
+"""Everyday sweeps, and the scripts that a user would write for them without quorumlab.
+
+Run a script with `python -m THIS_MODULE SHAPE SCALE`.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ def batch_run(shape: str, scale: float) -> pd.DataFrame:
         getattr(everyday_models, model),
         {**grid, "seed": range(scaled(replicates, scale))},
         number_processes=None,
-        max_steps=steps - 1,  # it takes one step more than it is asked for
+        max_steps=steps - 1,  # `batch_run` takes one step more than requested
         data_collection_period=-1 if shape == "mesa" else 1,
         display_progress=False,
     )

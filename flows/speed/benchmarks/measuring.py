@@ -36,14 +36,19 @@ class Case:
     reference: Case | None = None
     """Measured alternately with this case. Their ratio is comparable between machines."""
     warm_up: Callable[[], object] | None = None
-    """A smaller version of `sample`, to fill caches. By default, a sample is thrown away."""
+    """A smaller version of `sample`, to fill caches. By default, one full sample is discarded."""
 
 
 def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str, Any]:
     """Warm up each case, take `repeat` samples, and return the report.
 
+    Args:
+        cases: the cases to measure, each with its reference.
+        repeat: the number of samples of each case.
+        console: the console for progress and errors.
+
     Raises:
-        QuorumlabError: a measured program fails at its warm-up, or each time.
+        QuorumlabError: a measured program fails in its warm-up, or in every sample.
     """
     return new_report([row for case in cases for row in _measure_case(case, repeat, console)])
 
@@ -56,26 +61,26 @@ def new_report(results: Sequence[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _measure_case(case: Case, repeat: int, console: Console) -> list[dict[str, Any]]:
-    turns = [case] if case.reference is None else [case, case.reference]
+    cases = [case] if case.reference is None else [case, case.reference]
     title = escape(case.name)
     with console.status(f"warming up {title}"):
-        for each in turns:
-            (each.warm_up or each.sample)()
+        for measured in cases:
+            (measured.warm_up or measured.sample)()
     samples = []
     for _ in track(range(repeat), title, console=console, disable=not console.is_terminal):
         try:
-            samples.append([Reading(*each.sample()) for each in turns])
+            samples.append([Reading(*measured.sample()) for measured in cases])
         except QuorumlabError as error:
             console.print(str(error), markup=False)
     if not samples:
         raise QuorumlabError(f"{case.name} failed each time")
     rate = len(samples) / repeat
     rows = [
-        {"name": each.name, "unit": each.unit, "success_rate": rate, **statistics(found)}
-        for each, found in zip(turns, zip(*samples, strict=True), strict=True)
+        {"name": measured.name, "unit": measured.unit, "success_rate": rate, **statistics(readings)}
+        for measured, readings in zip(cases, zip(*samples, strict=True), strict=True)
     ]
     if case.reference is not None:
-        ratios = [ours.value / other.value for ours, other in samples]
+        ratios = [reading.value / reference.value for reading, reference in samples]
         median = float(np.median(ratios))
         rows[0]["ratio"] = {"to": case.reference.name, "median": median, "samples": ratios}
     return rows
@@ -86,7 +91,9 @@ def statistics(samples: Sequence[Reading]) -> dict[str, Any]:
     table = pd.DataFrame(samples)
     described = table["value"].describe([0.5, 0.95, 0.99]).rename(FIGURES)
     figures = {str(name): None if pd.isna(x) else x for name, x in described.to_dict().items()}
-    used = {name: float(table[name].median()) for name in PROGRAM_FIGURES if table[name].count()}
+    program_figures = {
+        name: float(table[name].median()) for name in PROGRAM_FIGURES if table[name].count()
+    }
     peak = float(table["peak_rss_mb"].max())
     values = table["value"].tolist()
-    return figures | used | {"n": len(values), "peak_rss_mb": peak, "samples": values}
+    return figures | program_figures | {"n": len(values), "peak_rss_mb": peak, "samples": values}

@@ -1,4 +1,7 @@
-"""Parts of quorumlab that are timed inside this process, and NumPy's time for the same random numbers."""
+"""Parts of quorumlab that are timed in this process, and their references.
+
+A reference is the time that NumPy takes to draw the same amount of random numbers.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,15 @@ FEATURES = 8
 
 
 def simulate_replicates(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
-    """Return the milliseconds of a replicate of one point, divided by `per`."""
+    """Return the milliseconds of a replicate of one point, divided by `per`.
+
+    Args:
+        replicates: the number of replicates of the built-in model to simulate.
+        nodes: the number of nodes in the network.
+        flows: the number of flows per node.
+        steps: the number of steps in each run.
+        per: the divisor. Pass the number of steps to get the time per step.
+    """
     jobs = _jobs(replicates, nodes, flows, steps)
     return 1e3 * seconds_of(deque, simulate_jobs(jobs), 0) / replicates / per
 
@@ -35,7 +46,15 @@ def _jobs(replicates: int, nodes: int, flows: int, steps: int) -> list[Job]:
 
 
 def draw(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
-    """Return the milliseconds that NumPy alone takes to draw the normals of a replicate."""
+    """Return the milliseconds that NumPy alone takes to draw the normals of a replicate.
+
+    Args:
+        replicates: the number of replicates to draw for.
+        nodes: the number of nodes in the network.
+        flows: the number of flows per node.
+        steps: the number of steps in each run.
+        per: a divisor of the result. Pass the number of steps to get the time per step.
+    """
     rng = np.random.default_rng(1)
     out = np.empty(nodes * flows * FEATURES, dtype=np.float32)
     draws = (rng.standard_normal(out=out, dtype=np.float32) for _ in range(replicates * steps))
@@ -43,7 +62,10 @@ def draw(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> f
 
 
 def draw_on_all_processors(runs: int) -> float:
-    """Return the seconds that all processors take to draw the normals of runs of 50 x 20 x 50."""
+    """Return the seconds that all processors take to draw the normal variates for `runs` runs.
+
+    Each run has 50 nodes, 20 flows per node and 50 steps.
+    """
     n_workers = usable_processors()
     shares = [runs // n_workers] * n_workers
     with ThreadPoolExecutor(n_workers) as pool:

@@ -1,6 +1,7 @@
-"""What a user would write without quorumlab: `python -m quorumlab.flows.speed.benchmarks.pool SHAPE SCALE`.
+"""The process pool script that a user would write without quorumlab.
 
-The script keeps every value and writes one Parquet file. It validates nothing and survives no crash.
+Run it with `python -m quorumlab.flows.speed.benchmarks.pool SHAPE SCALE`. The script keeps every
+value and writes one Parquet file. It does no validation, and cannot recover from a crash.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ CHUNKS = 200
 
 
 def one_run(job: tuple[str, dict[str, float], int, int | None]) -> list[dict[str, float]]:
-    """Return the metrics of a function, or those of each step of a class."""
+    """Return the metrics of one run: one row for a function, or one row per step for a class."""
     model, parameters, seed, steps = job
-    made = getattr(workloads, model)(**parameters, seed=seed)
+    result = getattr(workloads, model)(**parameters, seed=seed)
     if steps is None:
-        return [made]
+        return [result]
     rows = []
     for _ in range(steps):
-        made.step()
-        rows.append(made.metrics())
+        result.step()
+        rows.append(result.metrics())
     return rows
 
 

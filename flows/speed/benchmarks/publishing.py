@@ -19,16 +19,16 @@ from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client, option
 
 FIGURES = ("peak_rss_mb", "import_seconds", "warm_up_seconds", *PROGRAM_FIGURES)
 PARAMETERS = ("study", "night", "model")
-"""The keys of a report that tell its run from others in MLflow's tables."""
+"""The keys of a report that are logged as parameters, to identify its run in MLflow's tables."""
 MAX_TAG = 4_000
 
 
 def keep_report(report: Mapping[str, Any], workspace: Path, output: Path | None = None) -> Path:
-    """Write a report to a new file of the workspace, and to `output`. Return the former."""
+    """Write a report to a new workspace file and to `output`; return the workspace file."""
     stem = report["at"].replace(":", "")
     stems = (f"{stem}_{n}" if n > 1 else stem for n in count(1))
-    files = (workspace / FOLDER / f"{each}.json" for each in stems)
-    file = next(each for each in files if not each.exists())
+    files = (workspace / FOLDER / f"{name}.json" for name in stems)
+    file = next(candidate for candidate in files if not candidate.exists())
     for path in filter(None, (file, output)):
         write_report(report, path)
     return file
@@ -41,7 +41,15 @@ def publish_report(
     tracking: TrackingConfig,
     warn: Callable[[Text], object],
 ) -> None:
-    """Log a report as a run of the MLflow experiment `benchmarks`, if MLflow is available."""
+    """Log a report as a run of the MLflow experiment `benchmarks`, if MLflow is available.
+
+    Args:
+        report: the benchmark report.
+        files: the files to log as artifacts. Warnings refer to the first file.
+        workspace: the workspace folder.
+        tracking: the settings that select the MLflow store.
+        warn: called with a message if MLflow is unavailable or refuses the files.
+    """
     if tracking.kind == "off":
         return
     problems: list[str] = []
@@ -54,17 +62,19 @@ def publish_report(
     }
     try:
         with mlflow_client(tracking, workspace) as client:
-            number = find_experiment(client, FOLDER, workspace)
-            given = {name: shortened(text, MAX_TAG) for name, text in tags.items() if text}
-            run = client.create_run(number, run_name=shortened(title, 200), tags=given).info.run_id
+            experiment_id = find_experiment(client, FOLDER, workspace)
+            run_tags = {name: shortened(text, MAX_TAG) for name, text in tags.items() if text}
+            run_id = client.create_run(
+                experiment_id, run_name=shortened(title, 200), tags=run_tags
+            ).info.run_id
             for name in filter(report.get, PARAMETERS):
-                client.log_param(run, name, shortened(report[name], MAX_TAG))
+                client.log_param(run_id, name, shortened(report[name], MAX_TAG))
             for name, value in _metrics(report).items():
-                client.log_metric(run, for_mlflow(name), value)
-            with optional_files(client, tracking, run, problems):
+                client.log_metric(run_id, for_mlflow(name), value)
+            with optional_files(client, tracking, run_id, problems):
                 for file in files:
-                    client.log_artifact(run, str(file))
-            client.set_terminated(run)
+                    client.log_artifact(run_id, str(file))
+            client.set_terminated(run_id)
     except ServiceUnavailable as error:
         warn(for_terminal(f"the report is in {files[0]} only: {error}"))
     if problems:
@@ -74,18 +84,21 @@ def publish_report(
 def _metrics(report: Mapping[str, Any]) -> dict[str, float]:
     """Return the median of each result under its name, and its other figures as NAME.FIGURE.
 
-    A result's name has the settings that differ from the model's defaults, so an edit can change it.
-    The points of a night are therefore also logged by their labels, as seconds/LABEL and so on.
+    A result's name contains the settings that differ from the model's defaults, so an edit of the
+    model can change the name. The points of a scheduled experiment are therefore also logged by
+    their labels, as seconds/LABEL and so on.
     """
     metrics = {"exponent": report["growth"]["exponent"]} if "growth" in report else {}
     for row in report["results"]:
-        more = {key: row[key] for key in FIGURES if row.get(key) is not None}
+        extra = {key: row[key] for key in FIGURES if row.get(key) is not None}
         if "ratio" in row:
-            more["ratio"] = row["ratio"]["median"]
+            extra["ratio"] = row["ratio"]["median"]
         if "against" in row:
-            more["time_ratio"] = row["against"]["time_ratio"]
-        metrics |= {row["name"]: row["median"]} | {f"{row['name']}.{k}": v for k, v in more.items()}
+            extra["time_ratio"] = row["against"]["time_ratio"]
+        metrics |= {row["name"]: row["median"]} | {
+            f"{row['name']}.{k}": v for k, v in extra.items()
+        }
         if "point" in row:
-            figures = {"seconds": row["median"], "time_ratio": more["time_ratio"]}
+            figures = {"seconds": row["median"], "time_ratio": extra["time_ratio"]}
             metrics |= {f"{name}/{row['point']}": value for name, value in figures.items()}
     return metrics

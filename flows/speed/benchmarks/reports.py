@@ -44,7 +44,7 @@ def read_baseline(path: Path, names: Collection[str]) -> dict[str, Any]:
     """Return a report to compare these cases with.
 
     Raises:
-        DataError: the file is not a report of any of them.
+        DataError: the file is not a report, or contains none of these cases.
     """
     before = read_report(path)
     if cases_of(before).isdisjoint(names):
@@ -63,7 +63,11 @@ def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
 
 
 def cases_of(report: Mapping[str, Any]) -> set[str]:
-    """Return the names of the cases in a report. Those of the first release's suites are not today's."""
+    """Return the names of the cases in a report.
+
+    A report of the first release's suites gives an empty set, because its cases are not comparable
+    with the current cases.
+    """
     return set() if "suite" in report else {row["name"] for row in report["results"]}
 
 
@@ -78,14 +82,14 @@ def write_report(report: Mapping[str, Any], path: Path) -> None:
 
 
 def expect_writable(output: Path | None) -> None:
-    """Refuse a place for a report before anything is measured.
+    """Check that a report can be written to `output`, before anything is measured.
 
     Raises:
-        UserError: it is a folder, or cannot be written.
+        UserError: the path is a folder, or cannot be written.
     """
     if output is None:
         return
-    folder = next(each for each in output.absolute().parents if each.exists())
+    folder = next(parent for parent in output.absolute().parents if parent.exists())
     if output.is_dir() or not folder.is_dir() or not os.access(folder, os.W_OK):
         raise UserError(f"--output {output} cannot be written. Name a .json or .csv file")
 
@@ -93,10 +97,13 @@ def expect_writable(output: Path | None) -> None:
 def compare_reports(
     before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
 ) -> dict[str, Change]:
-    """Return the change of each case. Ratios are compared where both have them: they do not depend on the machine.
+    """Return the change of each case between two reports.
+
+    If both reports have a case's ratios to its reference, the ratios are compared, because they do
+    not depend on the machine.
 
     Raises:
-        UserError: a report is of a user's model.
+        UserError: one of the reports measures a user's model.
     """
     if "model" in before or "model" in report:
         raise UserError(
@@ -105,21 +112,25 @@ def compare_reports(
         )
     old = {row["name"]: row for row in before["results"]}
     references = {row["ratio"].get("to") for row in report["results"] if "ratio" in row}
-    found = {}
+    by_case = {}
     for row in report["results"]:
         if (name := row["name"]) in old and name not in references:
             has_ratios = "ratio" in row and "ratio" in old[name]
-            now, then = ((x["ratio"] if has_ratios else x)["samples"] for x in (row, old[name]))
-            found[name] = change_of(now, then, is_paired=False, threshold=threshold)
-    return found
+            new_samples, old_samples = (
+                (x["ratio"] if has_ratios else x)["samples"] for x in (row, old[name])
+            )
+            by_case[name] = change_of(
+                new_samples, old_samples, is_paired=False, threshold=threshold
+            )
+    return by_case
 
 
 def changes(
     before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
 ) -> dict[str, tuple[float, bool]]:
     """Return each case's slowdown (0.1 for 10 %) and whether it is a regression."""
-    found = compare_reports(before, report, threshold).items()
-    return {name: (each.ratio - 1, each.verdict == Verdict.SLOWER) for name, each in found}
+    compared = compare_reports(before, report, threshold).items()
+    return {name: (change.ratio - 1, change.verdict == Verdict.SLOWER) for name, change in compared}
 
 
 def trend(medians: Sequence[float]) -> str:

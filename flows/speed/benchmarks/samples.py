@@ -25,24 +25,24 @@ from quorumlab.sim_core.text.messages import shortened
 SETTINGS = ("PREFECT_", "MLFLOW_", "QUORUMLAB_")
 """Environment variables that a measured program does not inherit."""
 WATCH_SECONDS = 0.05
-"""Time between two looks at a process. A shorter peak of memory may be missed."""
+"""The interval at which a process is polled. A shorter peak of memory may be missed."""
 
 
 class Reading(NamedTuple):
-    """A measured value, and what the measurement used."""
+    """A measured value, and the resources that the measurement used."""
 
     value: float
     peak_rss_mb: float
-    """Of this process, or of a program's main process."""
+    """The peak memory of this process, or of a program's main process."""
     driver_seconds: float | None = None
     """Processor time of a program's main process, without its workers and servers."""
     disk_mb: float | None = None
-    """What a program left in its folder."""
+    """The size of the files that a program left in its folder."""
 
 
 @dataclass
 class Usage:
-    """What one process has used so far, without its children."""
+    """The resources that one process has used so far, without its children."""
 
     peak_rss_mb: float = 0.0
     processor_seconds: float = 0.0
@@ -93,7 +93,7 @@ def measure_program(command: Sequence[str], folder: Path) -> Reading:
     """Run a program in a folder. The value is its duration in seconds.
 
     Raises:
-        QuorumlabError: it failed.
+        QuorumlabError: the program failed.
     """
     environment = {k: v for k, v in os.environ.items() if not k.startswith(SETTINGS)}
     with tempfile.TemporaryFile("w+", errors="replace") as log:
@@ -119,7 +119,7 @@ def run_module(module: str, *arguments: str, files: Sequence[Path] = ()) -> Read
     """Measure `python -m` in a new folder that holds copies of `files`.
 
     Raises:
-        QuorumlabError: it failed.
+        QuorumlabError: the program failed.
     """
     with TemporaryFolder() as folder:
         for file in files:
@@ -131,6 +131,6 @@ def run_program(*arguments: str, files: Sequence[Path] = ()) -> Reading:
     """Measure `quorumlab run` with a new workspace.
 
     Raises:
-        QuorumlabError: it failed.
+        QuorumlabError: the command failed.
     """
     return run_module("quorumlab.flows.cli.main", "run", *arguments, files=files)

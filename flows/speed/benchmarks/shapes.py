@@ -1,4 +1,4 @@
-"""Five shapes of work that users bring."""
+"""Five shapes of sweeps that are typical of users' workloads."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Shape:
 
 
 def scaled(count: int, scale: float) -> int:
-    """Return a multiple of a count, at least 2.
+    """Return `count` multiplied by `scale` and rounded, but at least 2.
 
     >>> scaled(400, 0.1), scaled(400, 0.001)
     (40, 2)
@@ -43,7 +43,8 @@ def scaled(count: int, scale: float) -> int:
 def shapes(scale: float = 1) -> dict[str, Shape]:
     """Return the shapes by name.
 
-    `scale` multiplies the points of `points`, the steps of `series` and the replicates of the others.
+    `scale` multiplies the points of `points`, the steps of `series` and the replicates of the
+    others.
 
     >>> shapes(0.1)["points"].overrides()
     ['parameters.speed=range(1.1,1.3,0.001)', 'experiment.replicates=5']

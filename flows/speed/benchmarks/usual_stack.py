@@ -1,8 +1,9 @@
-"""The sweep `start`, written by hand as each library's guide teaches: `python -m THIS_MODULE SCALE`.
+"""The sweep `start`, written without quorumlab in the way that each library's guide recommends.
 
-It simulates in a process pool, stores the steps in SQLite, checks them with Great Expectations, draws
-four heat maps and logs each point to MLflow, as tasks of a Prefect flow. Its runs are so short that its
-time is mostly that of starting these libraries, which makes it the peer of quorumlab's own start.
+Run it with `python -m THIS_MODULE SCALE`. The script simulates in a process pool, stores the steps
+in SQLite, checks them with Great Expectations, draws four heat maps and logs each point to MLflow,
+as tasks of a Prefect flow. The runs are so short that most of the time goes into starting these
+libraries, which makes the script a fair reference for quorumlab's start-up time.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ def validate() -> None:
     """Expect that no value is missing.
 
     Raises:
-        ValueError: one is.
+        ValueError: a value is missing.
     """
     import great_expectations as gx
     from great_expectations.expectations.core.expect_column_values_to_not_be_null import (
@@ -105,7 +106,10 @@ def publish(steps: pd.DataFrame) -> None:
 
 
 def main(scale: float) -> None:
-    """Do the whole job in the current folder. Both databases begin as copies, as those of quorumlab do."""
+    """Do the whole job in the current folder.
+
+    The databases of Prefect and MLflow start as copies of templates, as they do in quorumlab.
+    """
     from quorumlab.tasks.mlflow import database
 
     folder = Path.cwd()

@@ -1,14 +1,16 @@
-"""What an experiment will cost in time, memory and disk space, for `run --dry-run`.
+"""Estimate the time, memory and disk space of an experiment, for `run --dry-run`.
 
-Nothing but a run can tell what a user's model costs, but a dry run must answer within seconds and
-store nothing. So it *tries* a few runs, and extrapolates:
+The cost of a user's model can only be found by running it, but a dry run must finish within seconds
+and store nothing. A dry run therefore *tries* a few runs, and extrapolates:
 
 1. `sampling.py` chooses the points to try: the first and the last, then others in a shuffled order.
-2. `trial.py` simulates one run of each as a `TriedRun`. `stopwatch.py` keeps compiling apart.
-3. `storage.py` writes those runs into a temporary ledger, to see how much it grows.
-4. `totals.py` scales all this to the whole plan, and adds what quorumlab itself needs.
-5. `notes.py` asks the model what else the user should know.
+2. `trial.py` simulates one run of each point as a `TriedRun`. `stopwatch.py` measures compile time
+   separately.
+3. `storage.py` writes those runs into a temporary ledger, to measure how much the ledger grows.
+4. `totals.py` scales these measurements to the whole plan, and adds quorumlab's overhead.
+5. `notes.py` asks the model for additional notes to show to the user.
 
-For example, a run of 10,000 steps that has taken 400 steps in 2 s is stopped, and counts as 50 s. Its
-first 100 steps are simulated again as a whole run, and their rows count a hundred times.
+For example, a run of 10,000 steps that has taken 400 steps in 2 s is stopped, and is estimated at
+50 s. Its first 100 steps are simulated again as a complete run, and the size of their rows is
+multiplied by 100.
 """

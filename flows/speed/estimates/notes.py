@@ -1,4 +1,4 @@
-"""What a model says about itself in a dry run."""
+"""Collect the notes that a model provides for a dry run."""
 
 from __future__ import annotations
 
@@ -15,24 +15,24 @@ from quorumlab.sim_core.schema import ModelSettings
 MAX_RUN_SECONDS = 2.0
 """Longer runs are not rehearsed, since a rehearsal may repeat them."""
 MAX_SECONDS = 30.0
-"""A rehearsal is given up after this time. With another seed, a run may take much longer."""
+"""A rehearsal is abandoned after this time. With another seed, a run may take much longer."""
 
 
 class _TimeIsOver(Exception):
-    """Ends a rehearsal."""
+    """Raised to end a rehearsal that takes too long."""
 
 
 def notes_on(trial: TriedRun, settings: ModelSettings) -> list[Note]:
-    """Return the notes of a point's rehearsal, or as many as there are without one.
+    """Return the model's notes on a point, with the notes of a rehearsal if one is feasible.
 
     Raises:
         QuorumlabError: a run fails.
     """
     model = load_model(settings.model)
-    return [*_rehearsed(Rehearsing.of(model), trial, settings), *model.notes_on(settings)]
+    return [*_rehearsal_notes(Rehearsing.of(model), trial, settings), *model.notes_on(settings)]
 
 
-def _rehearsed(model: Rehearsing, trial: TriedRun, settings: ModelSettings) -> Sequence[Note]:
+def _rehearsal_notes(model: Rehearsing, trial: TriedRun, settings: ModelSettings) -> Sequence[Note]:
     seconds = trial.seconds
     if model.rehearses_every_step:
         settings = trial.spec.config

@@ -15,21 +15,30 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 
 MAX_POINTS = 64
 SAMPLED_SECONDS = 6.0
-"""No further point is tried after this time. The longest trial does not count, so that it hides no others."""
+"""No further point is tried after this time.
+
+The longest trial is not counted, so that one slow point does not prevent the other trials.
+"""
 MAX_SECONDS = 30.0
-"""A run without steps is given up when the trials have taken this long."""
+"""A run without steps is abandoned when the trials have taken this long."""
 NEGLIGIBLE_SECONDS = 5.0
 """If all runs together take less, start-up dominates and rough times are enough."""
 BATCHED_POINTS = 4
+"""The maximum number of points that are timed again in a batch, as workers execute them."""
 BATCH_RUNS = 25
+"""The maximum number of runs in such a batch."""
 BATCH_SECONDS = 0.5
-"""Limits on trying runs again in a batch, as workers execute them."""
+"""The time limit for such a batch."""
 
 
 def try_points(
     runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
 ) -> dict[int, TriedRun]:
-    """Return trials of some points, given the runs of all. `announce` gets the label of each.
+    """Try one run of each of a sample of points, and return the trials by point index.
+
+    Args:
+        runs: the runs of all points, by point index.
+        announce: called with the label of each point before the point is tried.
 
     Raises:
         QuorumlabError: a run fails.
@@ -46,11 +55,13 @@ def try_points(
         trials[point] = try_run(first, time.monotonic() + MAX_SECONDS - sum(durations))
         durations.append(time.monotonic() - began)
     total = mean(trial.seconds for trial in trials.values()) * sum(map(len, runs.values()))
-    return trials if total < NEGLIGIBLE_SECONDS else trials | _in_batches(trials, runs)
+    return trials if total < NEGLIGIBLE_SECONDS else trials | _time_in_batches(trials, runs)
 
 
 def _in_order_of_trial(points: list[int]) -> list[int]:
-    """Return the ends first, which are often the extremes. A regular stride could miss a factor of a grid.
+    """Return the first and last points, which are often extremes, and then the rest shuffled.
+
+    A regular stride could miss a factor of a grid.
 
     >>> _in_order_of_trial([0, 1, 2]), _in_order_of_trial([7])
     ([0, 2, 1], [7])
@@ -59,17 +70,21 @@ def _in_order_of_trial(points: list[int]) -> list[int]:
     return list(dict.fromkeys([points[0], points[-1], *between]))
 
 
-def _in_batches(
+def _time_in_batches(
     alone: Mapping[int, TriedRun], runs: Mapping[int, Sequence[RunSpec]]
 ) -> dict[int, TriedRun]:
-    """Return the trials of runs that are faster in a batch. A few are timed, and the rest gain as much."""
+    """Return corrected trials for the points whose runs are faster in a batch.
+
+    A few points are timed in a batch. The others are assumed to have the median speedup.
+    """
     batches = {
-        point: _batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)
+        point: _choose_batch([spec.resolved() for spec in runs[point][:BATCH_RUNS]], trial)
         for point, trial in alone.items()
     }
     faster = [point for point, batch in batches.items() if len(batch) > 1]
     gains = {
-        point: _time(batches[point]) / alone[point].seconds for point in faster[:BATCHED_POINTS]
+        point: _seconds_per_run(batches[point]) / alone[point].seconds
+        for point in faster[:BATCHED_POINTS]
     }
     return {
         point: replace(
@@ -79,15 +94,15 @@ def _in_batches(
     }
 
 
-def _batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec]:
-    """Return the replicates that advance together, or as many as are over soon one after the other."""
+def _choose_batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec]:
+    """Return the replicates that advance together, or as many as fit into `BATCH_SECONDS`."""
     n_together = Sizing.of(specs[0].model).together(specs[0].config)
     if n_together > 1 and alone.seconds / specs[0].steps < BATCH_SECONDS / BATCH_RUNS:
         return specs[: min(BATCH_RUNS, n_together)]
     return specs[: min(BATCH_RUNS, int(BATCH_SECONDS / alone.seconds))]
 
 
-def _time(batch: Sequence[RunSpec]) -> float:
+def _seconds_per_run(batch: Sequence[RunSpec]) -> float:
     first = batch[0]
     warm_up(first)
     size = Sizing.of(first.model).together(first.config)

@@ -1,4 +1,4 @@
-"""Time a trial, and tell Numba's compiling from the rest."""
+"""Time a trial, and separate Numba's compile time from the rest."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from typing import Any
 
 
 class Stopwatch:
-    """Starts when it is made. A function is compiled at its first call, which may be in any step."""
+    """A stopwatch that starts on creation, and measures compile time separately.
+
+    Numba compiles a function at its first call, which may happen in any step.
+    """
 
     def __init__(self) -> None:
         self._began = time.monotonic()
@@ -28,7 +31,7 @@ class Stopwatch:
     @contextmanager
     def without_compiling(self) -> Iterator[None]:
         """Leave out the time that Numba spends on compiling in this process during the block."""
-        if "numba" not in sys.modules:  # the model does without it, and the import is slow
+        if "numba" not in sys.modules:  # the model does not use Numba, and the import is slow
             yield
             return
         from numba.core import event

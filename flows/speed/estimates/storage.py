@@ -1,4 +1,4 @@
-"""Measure what runs store, by writing their trials to a temporary ledger."""
+"""Measure how much disk space runs need, by writing their trials to a temporary ledger."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ MEASURABLE_BYTES = 256 * 1024
 
 
 class Stored(NamedTuple):
-    """What one run of the full horizon stores."""
+    """The disk space that one run of the full horizon needs."""
 
     ledger_bytes: float
     file_bytes: float
-    """Its checkpoints, and the files that it writes."""
+    """The size of the run's checkpoints and of the files that the run writes."""
 
 
 def measure_storage(trials: Mapping[int, TriedRun]) -> dict[int, Stored]:
-    """Return what a run of each point stores. Trials without segments are left out."""
+    """Return the disk space of one run of each point. Trials without segments are left out."""
     complete = {point: trial for point, trial in trials.items() if trial.segments}
     with ExitStack() as stack:
         folder = Path(stack.enter_context(TemporaryFolder()))
@@ -48,21 +48,21 @@ def _measure(ledger: Ledger, trial: TriedRun, enough_bytes: float) -> Stored:
     before = _ledger_bytes(ledger)
     checkpoints_before = _checkpoint_bytes(ledger)
     n_copies = 0
-    grown = 0
-    while grown < enough_bytes:
-        more = max(1, n_copies)
-        _store(ledger, trial, more)
-        n_copies = n_copies + more
-        grown = _ledger_bytes(ledger) - before
+    growth = 0
+    while growth < enough_bytes:
+        n_more = max(1, n_copies)
+        _store_copies(ledger, trial, n_more)
+        n_copies = n_copies + n_more
+        growth = _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
     files = sum(len(content) for segment in trial.segments for content in segment.files.values())
-    outputs = [each for s in trial.segments if s.outputs for each in s.outputs.entries]
+    outputs = [entry for s in trial.segments if s.outputs for entry in s.outputs.entries]
     large = {name for segment in trial.segments for name in segment.large_files}
     files += sum(output.size for output in outputs if output.stored_name in large)
-    return Stored(grown / n_copies / trial.share, checkpoints + trial.part_bytes + files)
+    return Stored(growth / n_copies / trial.share, checkpoints + trial.part_bytes + files)
 
 
-def _store(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
+def _store_copies(ledger: Ledger, trial: TriedRun, n_copies: int) -> None:
     """Register, claim and commit copies of a trial's run under new keys."""
     specs = [replace(trial.spec, run_key=secrets.token_hex(32)) for _ in range(n_copies)]
     name = secrets.token_hex(8)

@@ -1,7 +1,7 @@
 """The time, memory and disk space of a whole command, from trials of its runs.
 
-Trials measure the model and the ledger. What quorumlab and its libraries add is in the constants below,
-which `tests/benchmarks/estimates.py` checks against real commands.
+Trials measure the model and the ledger. The overhead of quorumlab and its libraries is in the
+constants below, which `tests/benchmarks/estimates.py` checks against real commands.
 """
 
 from __future__ import annotations
@@ -39,25 +39,28 @@ class Cost(NamedTuple):
 
 PROGRAM = Cost(3.3, 250, 0.2)
 PREFECT = Cost(4.5, 320, 5.7)
-"""With its server, and with Great Expectations."""
+"""The cost of Prefect, including its server and Great Expectations."""
 MLFLOW = Cost(1.3, 60, 1.5)
 PLOTS = Cost(1.5, 100, 1.0)
 RAY = Cost(5.0, 750)
 WORKER = Cost(memory_mb=70)
-"""Without the model."""
+"""The cost of one worker, without the model."""
 RUN = Cost(0.0008, RUN_MB, 0.0017)
-"""With three metrics. Memory and disk space are the growth from 20,000 to 100,000 runs."""
+"""The overhead of one run with three metrics.
+
+Memory and disk space were derived from the growth between 20,000 and 100,000 runs.
+"""
 POINT = Cost(0.002, POINT_MB, 0.002)
 PUBLISHED_POINT = Cost(0.003, 0, 0.013)
 VALUE = Cost(1.5e-6, 0, 3e-6)
-"""One value of a series, on its way from the ledger to `steps.parquet`."""
+"""The cost of exporting one value of a series from the ledger to `steps.parquet`."""
 REFERENCE_SECONDS = 0.03
-"""What the loop in `slowness` takes on the reference machine."""
+"""The duration of the loop in `slowness` on the reference machine."""
 
 
 @dataclass(frozen=True)
 class Totals:
-    """What a command will cost."""
+    """The estimated cost of a command."""
 
     cost: Cost
     n_workers: int
@@ -66,7 +69,7 @@ class Totals:
 
 
 def slowness() -> float:
-    """Return how many times slower than the reference machine this one runs Python just now."""
+    """Return how many times slower Python currently runs here than on the reference machine."""
     loops = [seconds_of(sum, (n * n for n in range(500_000))) for _ in range(3)]
     return float(np.median(loops)) / REFERENCE_SECONDS
 
@@ -79,36 +82,46 @@ def estimate(
     stored: Mapping[int, Stored],
     own_mb: float,
 ) -> Totals:
-    """Return the cost of simulating the missing runs, and of reporting all.
+    """Return the cost of simulating the missing runs, and of reporting on all runs.
 
-    `own_mb` is the peak memory of this process during the trials.
+    Args:
+        config: the experiment's configuration.
+        plan: all runs of the experiment.
+        missing: the runs that still have to be simulated.
+        trials: the tried run of each sampled point, by point index.
+        stored: the disk space of one run of each sampled point, by point index.
+        own_mb: the peak memory of this process during the trials.
     """
     work = np.array(
         [Sizing.of(load_model(c.model)).size(c) * c.simulation.steps for c in plan.configs]
     )
-    steps = np.array([each.simulation.steps for each in plan.configs])
+    steps = np.array([settings.simulation.steps for settings in plan.configs])
     points = _points_of(missing)
-    seconds = _of_all_points({p: trial.seconds for p, trial in trials.items()}, work)[points]
-    n_bytes = _of_all_points({p: each.ledger_bytes for p, each in stored.items()}, work)
-    n_bytes += _of_all_points({p: each.file_bytes for p, each in stored.items()}, work / steps)
-    values = _of_all_points({p: trial.n_values for p, trial in trials.items()}, steps)
+    seconds = _interpolate_points({p: trial.seconds for p, trial in trials.items()}, work)[points]
+    n_bytes = _interpolate_points({p: size.ledger_bytes for p, size in stored.items()}, work)
+    n_bytes += _interpolate_points({p: size.file_bytes for p, size in stored.items()}, work / steps)
+    values = _interpolate_points({p: trial.n_values for p, trial in trials.items()}, steps)
     at_once = np.minimum(_runs_at_once(config, plan), len(missing))[points]
     workers = int(at_once.max(initial=0))
-    added = _added(config, plan, workers, float(values[_points_of(plan.runs)].sum()))
-    simulating = _duration(seconds * _unshared(missing), at_once)
+    overhead = _overhead(config, plan, workers, float(values[_points_of(plan.runs)].sum()))
+    simulating = _duration(seconds * _unshared_fractions(missing), at_once)
     total = Cost(
-        seconds=added.seconds * slowness() + simulating,
-        memory_mb=added.memory_mb + workers * _model_mb(trials, own_mb),
-        disk_mb=added.disk_mb + float(n_bytes[points].sum()) / 1e6,
+        seconds=overhead.seconds * slowness() + simulating,
+        memory_mb=overhead.memory_mb + workers * _model_mb(trials, own_mb),
+        disk_mb=overhead.disk_mb + float(n_bytes[points].sum()) / 1e6,
     )
-    results = _sum((RUN, len(plan.runs)), (POINT, len(plan.labels)))
+    results = _sum_costs((RUN, len(plan.runs)), (POINT, len(plan.labels)))
     return Totals(total, workers, results.memory_mb)
 
 
-def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return a figure `[n_points]` that grows with size, interpolated between the points that were tried.
+def _interpolate_points(
+    tried: Mapping[int, float], sizes: NDArray[np.float64]
+) -> NDArray[np.float64]:
+    """Interpolate a quantity from the tried points to all points, and return it as `[n_points]`.
 
-    >>> _of_all_points({0: 1.0, 2: 3.0}, np.array([1, 1, 1, 10])).tolist()
+    The quantity is assumed to be proportional to `sizes`.
+
+    >>> _interpolate_points({0: 1.0, 2: 3.0}, np.array([1, 1, 1, 10])).tolist()
     [1.0, 2.0, 3.0, 30.0]
     """
     if not tried:
@@ -120,13 +133,13 @@ def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> ND
 
 def _points_of(runs: PlannedRuns) -> NDArray[np.int64]:
     """Return the index `[n_runs]` of each run's point."""
-    points = np.array([own.point for own in runs.by_point], dtype=np.int64)
-    return points.repeat([len(own) for own in runs.by_point])
+    points = np.array([point_runs.point for point_runs in runs.by_point], dtype=np.int64)
+    return points.repeat([len(point_runs) for point_runs in runs.by_point])
 
 
-def _unshared(runs: PlannedRuns) -> NDArray[np.float64]:
-    """Return the share `[n_runs]` of each run's steps that it does not take over from another."""
-    if not may_share_steps([own[0] for own in runs.by_point]):
+def _unshared_fractions(runs: PlannedRuns) -> NDArray[np.float64]:
+    """Return the share `[n_runs]` of each run's steps that are not copied from another run."""
+    if not may_share_steps([point_runs[0] for point_runs in runs.by_point]):
         return np.ones(len(runs))
     shares = {
         spec.run_key: 1 - shared_steps(spec.resolved()) / spec.steps
@@ -137,7 +150,9 @@ def _unshared(runs: PlannedRuns) -> NDArray[np.float64]:
 
 
 def _duration(seconds: NDArray[np.float64], workers: int | NDArray[np.int64]) -> float:
-    """Return how long workers need for runs of these durations. Fewer may fit for a large run.
+    """Return how long the workers need for runs of these durations.
+
+    `workers` may be given per run, because fewer large runs fit at the same time.
 
     >>> _duration(np.array([1.0, 1.0, 1.0, 1.0]), 2), _duration(np.array([9.0, 1.0]), 2)
     (2.0, 9.0)
@@ -146,33 +161,36 @@ def _duration(seconds: NDArray[np.float64], workers: int | NDArray[np.int64]) ->
 
 
 def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
-    """Return how many runs of each point fit side by side."""
+    """Return how many runs of each point can execute at the same time."""
     executor = config.executor
     needs = Placement.of(load_model(config.model)).needs(config, plan.configs)
     points = list(map(needs.of_point, plan.configs))
     if executor.uses_other_machines:  # the memory of this machine is no limit there
-        points = [replace(each, memory_mb=None) for each in points]
+        points = [replace(point_needs, memory_mb=None) for point_needs in points]
     machine = n_workers(executor), usable_memory_mb()
-    return [max(1, each.runs_at_once(*machine)) for each in points]
+    return [max(1, point_needs.runs_at_once(*machine)) for point_needs in points]
 
 
 def _model_mb(trials: Mapping[int, TriedRun], own_mb: float) -> float:
-    """Return what the model adds to a worker. A model with its own process has a fork of it for each run."""
+    """Return the memory that the model adds to a worker.
+
+    A model with a separate process counts twice, because that process is forked for each run.
+    """
     separate_mb = max((trial.model_mb for trial in trials.values()), default=0.0)
     return 2 * separate_mb or max(0.0, own_mb - WORKER.memory_mb)
 
 
-def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) -> Cost:
-    """Return what quorumlab and its libraries add to the cost of the runs."""
+def _overhead(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) -> Cost:
+    """Return the overhead that quorumlab and its libraries add to the cost of the runs."""
     is_tracked = config.tracking.kind != "off"
     executor = worth_starting(config.executor, plan.size, config.workspace).kind
-    results = _sum(
+    results = _sum_costs(
         (PLOTS, bool(config.output.plots)),
         (RUN, len(plan.runs)),
         (POINT, len(plan.labels)),
         (VALUE, n_values),
     )
-    return _sum(
+    return _sum_costs(
         (results, 1),
         (Cost(disk_mb=results.disk_mb), is_tracked),  # MLflow keeps copies of the result files
         (PROGRAM, 1),
@@ -184,6 +202,6 @@ def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) 
     )
 
 
-def _sum(*amounts: tuple[Cost, float]) -> Cost:
-    """Return the total of costs, each with how often it occurs."""
+def _sum_costs(*amounts: tuple[Cost, float]) -> Cost:
+    """Return the total of `(cost, count)` pairs."""
     return Cost(*np.sum([np.multiply(cost, n) for cost, n in amounts], axis=0).tolist())

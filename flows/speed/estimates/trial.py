@@ -1,4 +1,4 @@
-"""Simulate runs of one point as a worker would, within a time limit and without leaving anything."""
+"""Simulate runs of one point as a worker would, within a time limit and without storing results."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicat
 STEPPING_SECONDS = 2.0
 """How long steps are timed. The time of a longer run is extrapolated."""
 STORED_SHARE = 0.25
-"""Share of the timed steps of such a run that are simulated again, to see what they store."""
+"""The share of a long run's timed steps that are simulated again, to measure their storage."""
 
 
 @dataclass(frozen=True)
@@ -35,9 +35,9 @@ class TriedRun:
     """A run that was tried. Figures are for its full horizon."""
 
     spec: RunSpec
-    """As it was simulated, which may be with a shorter horizon."""
+    """The run as it was simulated, possibly with a shorter horizon."""
     segments: Sequence[Segment]
-    """Empty if the time was over first. `seconds` is then a lower bound."""
+    """The run's segments. Empty if time ran out first, and `seconds` is then a lower bound."""
     seconds: float
     share: float = 1.0
     """Share of the full horizon that the segments cover."""
@@ -50,7 +50,10 @@ class TriedRun:
 
 
 class _TimeIsOver(Exception):
-    """Ends a trial early, with the time of the whole run. If `n_steps` is 0, that is a lower bound."""
+    """Raised to end a trial early, with the estimated time of the whole run.
+
+    If `n_steps` is 0, that time is a lower bound.
+    """
 
     def __init__(self, seconds: float, n_steps: int) -> None:
         self.seconds = seconds
@@ -58,24 +61,27 @@ class _TimeIsOver(Exception):
 
 
 class _Observer:
-    """Starts a simulation and stands in for it, to time the steps and to see the progress."""
+    """A proxy that starts a simulation, times its steps, and observes its progress."""
 
     def __init__(
         self, spec: RunSpec, deadline: float = math.inf, stepping_seconds: float = math.inf
     ) -> None:
         self._model = spec.model
         self._steps = spec.steps
-        self._most_seconds = deadline - time.monotonic()
+        self._max_seconds = deadline - time.monotonic()
         self._stepping_seconds = stepping_seconds
         self.stopwatch = Stopwatch()
         self.n_values = 0
         self.model_mb = 0.0
-        self._first: tuple[float, int] | None = None
-        """When steps were first reported, and how many. What came before is not repeated by later steps."""
+        self._first_report: tuple[float, int] | None = None
+        """The time and the step count of the first progress report.
+
+        The time before that report is start-up work, which later steps do not repeat.
+        """
 
     def seconds(self) -> float:
-        """Return the time so far, as far as every run takes it."""
-        # The built-in model compiles each function once. A plug-in may compile anew in every run.
+        """Return the time so far, with compile time only if every run would have to compile."""
+        # The built-in model compiles each function once. A plug-in may compile again in every run.
         compiles_once = type(self._model).__module__.startswith("quorumlab.")
         return self.stopwatch.seconds() + (0 if compiles_once else self.stopwatch.compile_seconds())
 
@@ -90,24 +96,24 @@ class _Observer:
             after_step(n_done)
             self._check_time(n_done)
 
-        found = self._simulation.advance(to_step, observe)
-        for progress in found:
+        results = self._simulation.advance(to_step, observe)
+        for progress in results:
             self.n_values += sum(np.size(values) for values in progress.metrics.values())
             self.model_mb = max(self.model_mb, progress.rss_mb)
-        return found
+        return results
 
     def _check_time(self, n_done: int) -> None:
         if n_done >= self._steps:
             return
         now = self.stopwatch.seconds()
         spent = self.seconds()  # compiling is not extrapolated
-        if self._first is None and n_done > 0:
-            self._first = now, n_done
-        since, n_before = self._first or (now, n_done)
-        is_late = spent > self._most_seconds
+        if self._first_report is None and n_done > 0:
+            self._first_report = now, n_done
+        since, n_before = self._first_report or (now, n_done)
+        is_late = spent > self._max_seconds
         if n_done > n_before and (is_late or now - since > self._stepping_seconds):
-            rest = (self._steps - n_done) * (now - since) / (n_done - n_before)
-            raise _TimeIsOver(spent + rest, n_done)
+            remaining = (self._steps - n_done) * (now - since) / (n_done - n_before)
+            raise _TimeIsOver(spent + remaining, n_done)
         if is_late:
             raise _TimeIsOver(spent, 0)
 
@@ -127,21 +133,25 @@ def try_run(spec: RunSpec, deadline: float) -> TriedRun:
         QuorumlabError: the run fails.
     """
     try:
-        return _whole_run(spec, _Observer(spec, deadline, STEPPING_SECONDS))
+        return _try_whole_run(spec, _Observer(spec, deadline, STEPPING_SECONDS))
     except _TimeIsOver as over:
         seconds = over.seconds
         n_steps = over.n_steps
     if n_steps == 0:
         return TriedRun(spec, (), seconds)
-    short = _shortened(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
-    warm_up(short)  # a model's process ends with a run that is stopped
-    trial = _whole_run(short, _Observer(short))
+    short = _shorten_run(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
+    warm_up(short)  # stopping the run has ended the model's process
+    trial = _try_whole_run(short, _Observer(short))
     share = short.steps / spec.steps
     return replace(trial, seconds=seconds, share=share, n_values=trial.n_values / share)
 
 
 def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
-    """Return the seconds for each of some replicates that advance together.
+    """Return the seconds per replicate for replicates that advance together.
+
+    Args:
+        specs: the replicates of one point.
+        stepping_seconds: how long steps are timed. The time of a longer run is extrapolated.
 
     Raises:
         QuorumlabError: a run fails.
@@ -154,7 +164,7 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
     return observer.seconds() / len(specs)
 
 
-def _whole_run(spec: RunSpec, observer: _Observer) -> TriedRun:
+def _try_whole_run(spec: RunSpec, observer: _Observer) -> TriedRun:
     segments = []
     part_bytes = Counter[int]()
     for item in chain.from_iterable(map(in_parts, _simulate([spec], observer))):
@@ -162,11 +172,16 @@ def _whole_run(spec: RunSpec, observer: _Observer) -> TriedRun:
             segments.append(item)
         else:
             part_bytes[item.step] += len(item.content)
-    kept = sum(list(part_bytes.values())[-KEPT_CHECKPOINTS:])
+    kept_bytes = sum(list(part_bytes.values())[-KEPT_CHECKPOINTS:])
     seconds = observer.seconds()
     n_values = observer.n_values or spec.steps * len(spec.model.series)
     return TriedRun(
-        spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb, part_bytes=kept
+        spec,
+        segments,
+        seconds,
+        n_values=n_values,
+        model_mb=observer.model_mb,
+        part_bytes=kept_bytes,
     )
 
 
@@ -176,8 +191,11 @@ def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment
         yield from simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
 
 
-def _shortened(spec: RunSpec, horizon: int, seconds: float) -> RunSpec:
-    """Return the beginning of a run that takes `seconds`, with as many checkpoints as the whole run keeps."""
+def _shorten_run(spec: RunSpec, horizon: int, seconds: float) -> RunSpec:
+    """Return a run shortened to `horizon` steps, with as many checkpoints as the full run keeps.
+
+    `seconds` is the estimated time of the full run.
+    """
     first_seconds = Checkpointing.of(spec.model).first_checkpoint_seconds
     simulation = spec.config.simulation.model_copy(update={"steps": horizon})
     return replace(
