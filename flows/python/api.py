@@ -1,7 +1,7 @@
-"""Experiments from Python, for notebooks and scripts.
+"""Run experiments from Python, in notebooks and scripts.
 
-The examples use the model in `docs/examples/shop.py`.
-Configurations, workspace and ledger are those of `quorumlab run`, and finished runs are reused.
+These functions use the same configuration, workspace and ledger as `quorumlab run`, and reuse
+finished runs. The examples use the function `shop` from `docs/examples/shop.py`.
 """
 
 from __future__ import annotations
@@ -61,46 +61,71 @@ def run(
     quiet: bool = False,
     raise_on_failure: bool = False,
 ) -> Results:
-    """Run an experiment and return its results. Finished runs are reused.
+    """Run a model at one or more points, and return the results.
+
+    A point is one combination of parameter values. Each point is run several times with different
+    seeds. Runs that have already finished are reused, so repeating an interrupted call continues
+    the experiment.
 
     Args:
-        overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
-            `"parameters.a=1,2"` is a sweep; it needs no `-m`.
-        points: Overrides of each point, by its label; by default those of the study. A point
-            with a sweep or a design is a part of the study.
-        model: A function or class, imported or defined in this script or notebook. Or a text as for
-            `--model`: `"wolves.py:WolfSheep"`.
-        parameters: The model's arguments by name. A list, a range or a one-dimensional array is
-            swept. A list of such dictionaries joins their grids, as the parts `part1`, `part2` and so on.
-            A data frame has a row for each point, and an empty cell keeps the default. With this argument, `pd.DataFrame(results)`
-            works as after Mesa's `batch_run`; `results.to_frame()` always does.
-        intervention: A change in mid-run, such as `{"step": 400, "tax": [0, 0.01]}`. The other names
-            are attributes of the model, or the arguments of the function under `"apply"`. Lists are
-            swept, and the steps before the change are simulated once for each seed.
-        outcomes: The numbers that the answer is about, by name, such as `{"peak": "max(ill)"}`. Each is
-            an expression, a numeric parameter, or arithmetic between these. By default, quorumlab
-            chooses them.
-        replicates: Runs of each point.
-        steps: Steps of each run.
-        name: Name of the experiment; by default one that is made from its settings.
-        workspace: Workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
-        orchestrator: `none` for this process; `prefect` for a flow (not within a running event loop,
-            such as a notebook's). By default a subflow within a Prefect flow, otherwise `none`.
-        quiet: Print nothing.
-        raise_on_failure: Raise if runs fail, instead of returning results in the state `failed`.
+        overrides: Settings as `KEY=VALUE` strings, as on the command line, such as
+            `"collect.every=1"` or `"metrics.wait=lower"`. `"parameters.a=1,2"` is a sweep, and does
+            not need `-m`.
+        points: A dictionary from the label of each point to a list of overrides, such as
+            `{"usual": [], "fast": ["parameters.speed=2"]}`. If the overrides of a label contain a
+            sweep or a design, that label becomes a part of the study, with several points. The
+            default is the points of the study.
+        model: The function or class to run. It may be imported, or defined in the calling script or
+            notebook. You can also pass a string as for `--model`, such as `"wolves.py:WolfSheep"`.
+            The default is the default model of the project, or else the built-in model.
+        parameters: The model's arguments by name, such as `{"tills": [1, 2, 3], "speed": 2}`. A
+            list, a range or a one-dimensional array is swept, and all combinations are run. A list
+            of dictionaries joins several grids, which are called `part1`, `part2` and so on. In a
+            data frame, each row is a point, and an empty cell keeps the model's default. If you
+            pass this argument, `pd.DataFrame(results)` works as it does after Mesa's `batch_run`.
+            `results.to_frame()` works in any case.
+        intervention: A change to the model during a run, such as `{"step": 400, "tax": [0, 0.01]}`.
+            `"step"` is the step of the change. The other keys are attributes of the model or, if
+            you pass a function as `"apply"`, arguments of that function. Lists are swept, and the
+            steps before the change are simulated only once for each seed.
+        outcomes: The quantities that the answer analyses, by name, such as
+            `{"peak": "max(queue)"}`. Each value is an expression, a numeric parameter, or an
+            arithmetic formula of these. By default, quorumlab chooses the outcomes.
+        replicates: The number of runs of each point, each with a different seed.
+        steps: The number of steps of each run, for a model that advances in steps.
+        name: The name of the experiment, by which `load` finds it later. By default, quorumlab
+            generates a name from the settings.
+        workspace: The folder in which the results are stored. The default is the environment
+            variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
+        orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
+            a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
+            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+        quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
+        raise_on_failure: If true, raise `RunFailed` when a run fails. Otherwise, return results
+            whose `state` is `"failed"`.
 
     Raises:
-        UserError: the configuration cannot be used.
-        ServiceUnavailable: a service that is needed does not start.
-        RunFailed: a run failed, and `raise_on_failure` is set.
+        UserError: The arguments or the configuration are invalid.
+        ServiceUnavailable: A required service does not start.
+        RunFailed: A run failed, and `raise_on_failure` is true.
 
     Examples:
+        The model is an ordinary function, `shop(tills=2, arrivals=1.8, speed=1.0, seed=0)`. It
+        returns a dictionary of results, such as `wait` and `cost`. The first argument below
+        declares that a lower `wait` is better.
+
         >>> from shop import shop
-        >>> sweep = {"parameters": {"tills": [1, 2, 3]}, "replicates": 10, "name": "tills"}
-        >>> done = run("metrics.wait=lower", model=shop, quiet=True, **sweep)
-        >>> done.to_frame().groupby("tills")["wait"].mean().is_monotonic_decreasing
+        >>> results = run(
+        ...     "metrics.wait=lower",
+        ...     model=shop,
+        ...     parameters={"tills": [1, 2, 3]},
+        ...     replicates=10,
+        ...     name="tills",
+        ...     quiet=True,
+        ... )
+        >>> results.to_frame().groupby("tills")["wait"].mean().is_monotonic_decreasing
         True
-        >>> done.means["tills"].tolist()
+        >>> results.means["tills"].tolist()
         [1, 2, 3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
@@ -108,21 +133,23 @@ def run(
     arguments = Arguments(
         overrides, model, parameters, settings, workspace, orchestrator, intervention
     )
-    for label, own in (points or {}).items():
-        if isinstance(own, str):
+    for label, point_overrides in (points or {}).items():
+        if isinstance(point_overrides, str):
             raise ConfigurationError(
-                f"points[{label!r}]: expected a list of overrides, such as [{own!r}]"
+                f"points[{label!r}]: expected a list of overrides, such as [{point_overrides!r}]"
             )
     with arguments:
-        words, rows = arguments.resolved(
-            str(word) for own in (points or {}).values() for word in own
+        all_overrides, rows = arguments.resolved(
+            str(override)
+            for point_overrides in (points or {}).values()
+            for override in point_overrides
         )
-        config, found = compose_study(
-            words, multirun=True, points=points, given=rows, parts=arguments.parts
+        config, composed_points = compose_study(
+            all_overrides, multirun=True, points=points, given=rows, parts=arguments.parts
         )
-    return _results(
+    return _launch_and_load(
         config,
-        found,
+        composed_points,
         arguments.warnings,
         quiet=quiet,
         raise_on_failure=raise_on_failure,
@@ -148,34 +175,49 @@ def optimise(
     quiet: bool = False,
     raise_on_failure: bool = False,
 ) -> Results:
-    """Search for the best settings. The results have an `answer` and `trials`.
+    """Search for the parameter values that give the best mean of a metric.
+
+    In the returned results, `answer` describes the best point, and `trials` lists all points that
+    were tried.
 
     Args:
-        overrides: As on the command line, such as `"experiment.replicates=10"`.
-        metric: The goal, such as `"wait:lower"`.
-        factors: A range or a list for each parameter or key, such as `{"x": {"low": 0, "high": 9}}`.
-        trials: How many points to try. More continue an earlier search.
-        constraints: Bounds on means, such as `["cost <= 100"]`.
-        model: As in `run`.
-        parameters: Those that stay fixed, as in `run`.
-        intervention: What stays fixed of it, as in `run`. Its factors are `"intervention.NAME"`.
-        replicates: As in `run`.
-        steps: As in `run`.
-        name: As in `run`.
-        workspace: As in `run`.
-        orchestrator: As in `run`.
-        quiet: Print nothing.
-        raise_on_failure: As in `run`.
+        overrides: Settings as `KEY=VALUE` strings, as on the command line, such as
+            `"optimise.sampler=random"`.
+        metric: The metric to optimise, with its direction, such as `"wait:lower"` or
+            `"profit:higher"`.
+        factors: The search space: a range or a list of values for each parameter or configuration
+            key, such as `{"speed": {"low": 0.5, "high": 2}, "tills": [1, 2, 3]}`.
+        trials: The number of points to try. Repeat a call with a larger number to continue the
+            search.
+        constraints: Bounds that the means of a point must satisfy, such as `["cost <= 100"]`.
+        model: The function or class to run. It may be imported, or defined in the calling script or
+            notebook. You can also pass a string as for `--model`, such as `"wolves.py:WolfSheep"`.
+            The default is the default model of the project, or else the built-in model.
+        parameters: The model's arguments that stay fixed, by name, with one value for each.
+        intervention: The fixed values of a change during the run, as in `run`. To search over a
+            value of the intervention, list it in `factors` as `"intervention.NAME"`.
+        replicates: The number of runs of each point, each with a different seed.
+        steps: The number of steps of each run, for a model that advances in steps.
+        name: The name of the experiment, by which `load` finds it later. By default, quorumlab
+            generates a name from the settings.
+        workspace: The folder in which the results are stored. The default is the environment
+            variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
+        orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
+            a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
+            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+        quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
+        raise_on_failure: If true, raise `RunFailed` when a run fails. Otherwise, return results
+            whose `state` is `"failed"`.
 
     Raises:
-        UserError: the settings cannot be used.
-        RunFailed: a run failed, and `raise_on_failure` is set.
+        UserError: The arguments or the configuration are invalid.
+        RunFailed: A run failed, and `raise_on_failure` is true.
 
     Examples:
         >>> from shop import shop
         >>> space = {"tills": [1, 2, 3, 8]}
-        >>> found = optimise(metric="cost:lower", factors=space, model=shop, quiet=True)
-        >>> found.trials.query("is_best")["parameters.tills"].tolist()
+        >>> search = optimise(model=shop, metric="cost:lower", factors=space, quiet=True)
+        >>> search.trials.query("is_best")["parameters.tills"].tolist()
         [3]
     """
     settings = {"replicates": replicates, "steps": steps, "name": name}
@@ -184,12 +226,14 @@ def optimise(
     )
     factors = arguments.full_keys(factors)
     with arguments:
-        words, fixed = arguments.for_search(factors)
-        words += _section(
+        all_overrides, fixed = arguments.for_search(factors)
+        all_overrides += _section_overrides(
             "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
         )
-        config = compose_optimisation(words, given=fixed)
-    return _results(config, [], arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure)
+        config = compose_optimisation(all_overrides, given=fixed)
+    return _launch_and_load(
+        config, [], arguments.warnings, quiet=quiet, raise_on_failure=raise_on_failure
+    )
 
 
 @brief_errors()
@@ -209,27 +253,43 @@ def calibrate(
     orchestrator: str | None = None,
     quiet: bool = False,
 ) -> Results:
-    """Fit parameters to data. The results have a `posterior`, `estimates`, `predictions` and `warnings`.
+    """Fit the parameters of a model to observed data.
+
+    In the returned results, `posterior`, `estimates` and `predictions` describe the fit, and
+    `warnings` lists reasons not to trust it.
 
     Args:
-        overrides: As on the command line, such as `"experiment.name=fit"` or `"+study=fit"`.
-        data: A table of observations, or its file.
-        factors: The prior of each parameter or key, such as `{"beta": {"low": 0.5, "high": 4}}`.
-        noise: As `calibrate.noise`, such as `"poisson"`.
-        runs: How many runs to spend. More continue an earlier calibration.
-        model: As in `run`.
-        parameters: Those that stay fixed, as in `run`.
-        intervention: What stays fixed of it, as in `run`. Its factors are `"intervention.NAME"`.
-        replicates: As in `run`.
-        steps: As in `run`.
-        name: As in `run`.
-        workspace: As in `run`.
-        orchestrator: As in `run`.
-        quiet: Print nothing.
+        overrides: Settings as `KEY=VALUE` strings, as on the command line, such as
+            `"experiment.name=fit"` or `"+study=fit"`.
+        data: The observations, as a data frame or the path of a file. The table has a column for
+            each series, or the columns `metric` and `value`.
+        factors: The prior of each parameter or configuration key to fit: a distribution, a range or
+            a list of equally likely values, such as `{"beta": {"low": 0.5, "high": 4}}`.
+        noise: How the observations scatter around the model's values, such as `"poisson"`. It takes
+            the same values as the setting `calibrate.noise`. The default is `"normal"` if the data
+            has a column `sd`, and otherwise `"none"`.
+        runs: The total number of runs. Repeat a call with a larger number to continue the
+            calibration.
+        model: The function or class to run. It may be imported, or defined in the calling script or
+            notebook. You can also pass a string as for `--model`, such as `"wolves.py:WolfSheep"`.
+            The default is the default model of the project, or else the built-in model.
+        parameters: The model's arguments that stay fixed, by name, with one value for each.
+        intervention: The fixed values of a change during the run, as in `run`. To fit a value of
+            the intervention, list it in `factors` as `"intervention.NAME"`.
+        replicates: Sets `experiment.replicates`. The number of runs is determined by `runs`.
+        steps: The number of steps of each run, for a model that advances in steps.
+        name: The name of the experiment, by which `load` finds it later. By default, quorumlab
+            generates a name from the settings.
+        workspace: The folder in which the results are stored. The default is the environment
+            variable `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
+        orchestrator: `"none"` to manage the experiment in this process, or `"prefect"` to run it as
+            a Prefect flow. `"prefect"` does not work inside a running event loop, such as a
+            notebook's. The default is a subflow inside a Prefect flow, and `"none"` elsewhere.
+        quiet: If true, print nothing. Warnings are still available in `Results.warnings`.
 
     Raises:
-        UserError: the settings or the data cannot be used.
-        RunFailed: a run is invalid, or all of the first round have failed.
+        UserError: The arguments, the configuration or the data are invalid.
+        RunFailed: A run is invalid, or all runs of the first round failed.
 
     Examples:
         >>> import pandas as pd
@@ -250,25 +310,25 @@ def calibrate(
     )
     factors = arguments.full_keys(factors)
     with arguments, TemporaryFolder() as folder:
-        words, fixed = arguments.for_search(factors)
+        all_overrides, fixed = arguments.for_search(factors)
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
         if data is not None and not isinstance(data, Path | str):
             data.to_csv(str(file), index=data.index.name is not None)
-        words += _section(
+        all_overrides += _section_overrides(
             "calibrate", data=file and str(file), factors=factors, noise=noise, runs=runs
         )
-        config, _ = compose_experiment(words, given=[fixed])
+        config, _ = compose_experiment(all_overrides, given=[fixed])
     expect_calibration(config)
     if file is not data:
-        named = config.calibrate.model_copy(update={"data": "the data"})
-        config = config.model_copy(update={"calibrate": named})
-    return _results(config, [], arguments.warnings, quiet=quiet, raise_on_failure=True)
+        calibration = config.calibrate.model_copy(update={"data": "the data"})
+        config = config.model_copy(update={"calibrate": calibration})
+    return _launch_and_load(config, [], arguments.warnings, quiet=quiet, raise_on_failure=True)
 
 
-def _results(
+def _launch_and_load(
     config: ExperimentConfig,
     points: Sequence[Point],
-    doubts: Sequence[str],
+    argument_warnings: Sequence[str],
     *,
     quiet: bool,
     raise_on_failure: bool,
@@ -276,48 +336,48 @@ def _results(
 ) -> Results:
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
-    logging.getLogger("ray.widgets.util").disabled = True  # it asks for them too
+    logging.getLogger("ray.widgets.util").disabled = True  # Ray asks for widgets too
     progress = NotebookProgress() if is_in_kernel() and not quiet else None
     if progress is not None:
         with closing(progress):
-            for text in doubts:
-                progress.warn(text)
+            for warning in argument_warnings:
+                progress.warn(warning)
             name, failure = launch_study(config, points, terminal=progress)
             if failure is not None and not raise_on_failure:
                 progress.failed(str(failure))
     else:
         output: Any = CallersOutput()
         console = Console(file=output, quiet=quiet, highlight=False, force_jupyter=False)
-        for text in doubts:
-            show_warning(text, console)
+        for warning in argument_warnings:
+            show_warning(warning, console)
         name, failure = launch_study(config, points, console)
         if failure is not None and not raise_on_failure:
             console.print(str(failure), style="bold red", markup=False)
     if failure is not None and raise_on_failure:
         raise failure
-    of_the_call = tuple(filter(None, [*doubts, store_passed_over(config)]))
-    results = replace(load(name, workspace=config.workspace), _of_the_call=of_the_call)
+    call_warnings = tuple(filter(None, [*argument_warnings, store_passed_over(config)]))
+    results = replace(load(name, workspace=config.workspace), _of_the_call=call_warnings)
     results = BatchResults(**vars(results)) if has_rows else results
     if progress is not None:
         progress.give_way_to(results)
     return results
 
 
-def _section(name: str, **values: Any) -> list[str]:
-    """Return an override for each argument that was given."""
+def _section_overrides(name: str, **values: Any) -> list[str]:
+    """Return an override in the section `name` for each value that is not None."""
     return [f"{name}.{key}={_as_override(v)}" for key, v in values.items() if v is not None]
 
 
 def _as_override(value: Any) -> str:
-    """Return a value in Hydra's grammar, which takes keys of any text if signs are escaped."""
-    if hasattr(value, "tolist"):  # of NumPy or pandas
+    """Format a value in Hydra's grammar, escaping special characters in dictionary keys."""
+    if hasattr(value, "tolist"):  # a NumPy or pandas object
         value = value.tolist()
     if isinstance(value, list | tuple | range):
         return f"[{','.join(map(_as_override, value))}]"
     if not isinstance(value, Mapping | str | int | float | None):
         raise ConfigurationError(
-            f"{shortened(repr(value))}: expected a number or a text. To search among objects, "
-            "let the model choose one by its name"
+            f"{shortened(repr(value))}: expected a number or a string. To search among objects, "
+            "pass their names, and let the model look up each object by name"
         )
     if not isinstance(value, Mapping):
         return override_value(value)

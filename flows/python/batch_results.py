@@ -1,4 +1,4 @@
-"""Results that can stand where those of Mesa's `batch_run` stood."""
+"""Results that can replace the return value of Mesa's `batch_run`."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from quorumlab.flows.python.results import Results
 
 
 class BatchResults(Results):
-    """Results that are also rows, for `pd.DataFrame(results)`.
+    """Results that are also a sequence of rows, so that `pd.DataFrame(results)` works.
 
-    Only a call with `parameters` returns these. Prefect and pandas would treat the results of older
-    programs differently if they were iterable.
+    Only a call with `parameters` returns this class. If all results were iterable, Prefect and
+    pandas would treat them differently, which could break older programs.
     """
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
@@ -26,7 +26,7 @@ class BatchResults(Results):
         return self._rows[index]
 
     def __bool__(self) -> bool:
-        # Results without rows must not be false, as `__len__` would make them.
+        # Without this method, `__len__` would make results with no rows falsy.
         return True
 
     @cached_property

@@ -1,7 +1,8 @@
-"""`new.compare(old)` in Python, which gives the rows of `quorumlab compare NEW --against OLD`.
+"""Implements `new.compare(old)`, which gives the rows of `quorumlab compare NEW --against OLD`.
 
-A name does not identify results that a program holds: when a notebook's cell is run again, the new
-experiment takes the name, and the old one gets a date. So each is found by the time at which it began.
+A name does not reliably identify `Results` that are held in memory. When a notebook cell is run
+again, the new experiment takes the name, and the old experiment is renamed with a date. So each
+experiment is looked up by its creation time.
 """
 
 from __future__ import annotations
@@ -34,21 +35,32 @@ def changes_frame(
 ) -> pd.DataFrame:
     """Return a row for each point and metric, with the answer in `attrs["sentence"]`.
 
+    Args:
+        workspace: The workspace that holds both experiments.
+        old: The earlier experiment, or its name.
+        new: The experiment to compare with `old`.
+        metrics: The metrics or expressions to compare. If empty, the defaults are used.
+        alpha: The family-wise error rate, or None for the default.
+        smallest_effect: The smallest difference that matters, as a fraction of the old mean.
+        group: A table column. Metrics are compared separately for each of its values.
+        where: A filter on the points to compare.
+
     Raises:
-        UserError: an experiment is gone, both are the same, or they have no point in common.
+        UserError: An experiment has been deleted, both are the same experiment, or they have no
+            point in common.
     """
     with opened(workspace) as (_, ledger):
-        before = _name_now(ledger, old)
-        after = _name_now(ledger, new)
-        if before == after:
+        old_name = _current_name(ledger, old)
+        new_name = _current_name(ledger, new)
+        if old_name == new_name:
             raise UserError(
-                f"both results are of the experiment {after}, which would be compared with itself. "
+                f"both results are of the experiment {new_name}, which would be compared with itself. "
                 "To keep two versions apart, give each call its own name=..."
             )
-        report, about = compare_against(
+        report, summary = compare_against(
             ledger,
-            before,
-            after,
+            old_name,
+            new_name,
             Console(quiet=True),
             metrics=metrics,
             alpha=alpha,
@@ -57,16 +69,16 @@ def changes_frame(
             where=where,
         )
     frame = pd.DataFrame(report.rows())
-    frame.attrs = {"sentence": "\n".join(about["answer"]), "notes": about["notes"]}
+    frame.attrs = {"sentence": "\n".join(summary["answer"]), "notes": summary["notes"]}
     return frame
 
 
-def _name_now(ledger: Ledger, experiment: Experiment | str) -> str:
+def _current_name(ledger: Ledger, experiment: Experiment | str) -> str:
     if isinstance(experiment, str):
         return experiment_called(ledger, experiment)
-    for each in ledger.experiments():
-        if each.created_at == experiment.created_at:
-            return each.name
+    for stored in ledger.experiments():
+        if stored.created_at == experiment.created_at:
+            return stored.name
     raise UserError(
         f"the experiment {experiment.name} of these results has been deleted. Run it again"
     )

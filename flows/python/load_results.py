@@ -35,10 +35,14 @@ COLUMNS = ["name", "state", "model", "swept", "points", "runs", "finished", "las
 
 
 def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
-    """Return a row for each experiment of a workspace, the latest first.
+    """Return a data frame with a row for each experiment in a workspace, the latest first.
 
-    The columns are `name`, `state`, `model`, `swept`, the numbers of `points`, `runs` and
-    `finished` runs, and the time `last_run`.
+    The columns are `name`, `state`, `model`, `swept` (the settings that vary), the numbers of
+    `points`, `runs` and `finished` runs, and the time `last_run`.
+
+    Args:
+        workspace: The workspace folder. The default is the environment variable
+            `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
 
     Examples:
         >>> experiments().set_index("name").loc["tills", "swept"]
@@ -50,12 +54,19 @@ def experiments(*, workspace: Path | str | None = None) -> pd.DataFrame:
     folder = chosen_workspace(workspace)
     if workspace is not None or Workspace(folder).has_ledger:
         with opened(folder) as (_, ledger):
-            for each in ledger.experiments():
-                runs = run_counts(ledger, each.name)
-                model = source_of(each, folder).short_name
-                about = each.name, str(state_of(ledger, each)), model, swept_in(each)
-                counts = len(each.points), runs.runs, runs.finished
-                rows.append((*about, *counts, datetime.fromtimestamp(int(each.updated_at), UTC)))
+            for experiment in ledger.experiments():
+                runs = run_counts(ledger, experiment.name)
+                model = source_of(experiment, folder).short_name
+                description = (
+                    experiment.name,
+                    str(state_of(ledger, experiment)),
+                    model,
+                    swept_in(experiment),
+                )
+                counts = len(experiment.points), runs.runs, runs.finished
+                rows.append(
+                    (*description, *counts, datetime.fromtimestamp(int(experiment.updated_at), UTC))
+                )
     return pd.DataFrame(rows, columns=COLUMNS)
 
 
@@ -66,68 +77,72 @@ def load(
     metrics: Sequence[str] = (),
     where: Where | None = None,
 ) -> Results:
-    """Return the results of an experiment so far.
+    """Return the stored results of an experiment, which need not have finished.
 
     Args:
-        name: The name of the experiment.
-        workspace: The workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
-        metrics: Expressions to add to `means`, `runs` and `points`, such as `"max(ill)"` or `"length"`.
-        where: A value or a list of values for some factors, such as `{"loss": 0.5}`. The tables, the
-            answer and the charts then have only these points. It replaces the study's own slice.
+        name: The name of the experiment, as listed by `experiments`.
+        workspace: The workspace folder. The default is the environment variable
+            `QUORUMLAB_WORKSPACE`, or else the folder `workspace`.
+        metrics: Expressions to add to `means`, `runs` and `points`, such as `"max(queue)"` or
+            `"length"`.
+        where: A filter on the points: a value or a list of values for each of some factors, such as
+            `{"tills": [2, 3]}`. The tables, the answer and the charts then include only the
+            matching points. This replaces the study's setting `comparison.where`.
 
     Raises:
-        UserError: there is no such experiment, metric, factor or value, or no workspace.
+        UserError: The workspace, the experiment, or a metric, factor or value does not exist.
 
     Examples:
-        >>> done = load("tills", metrics=["max(queue)"])
-        >>> done.state, done.runs["max(queue)"].size
+        >>> results = load("tills", metrics=["max(queue)"])
+        >>> results.state, results.runs["max(queue)"].size
         ('finished', 30)
     """
     import pandas as pd
 
     from quorumlab.sim_core.analysis.plain_tables import steps_with_plain_names  # imports pandas
 
-    with opened(chosen_workspace(workspace)) as (place, ledger):
+    with opened(chosen_workspace(workspace)) as (opened_workspace, ledger):
         name = experiment_called(ledger, name)
         experiment = find_experiment(ledger, name)
         config = readable_config(experiment)
-        found = collect_results(ledger, name, metrics=metrics)
-        expect_named(ledger, found.records, metrics)
-        so_far = History(ledger, experiment, found)
+        results = collect_results(ledger, name, metrics=metrics)
+        expect_named(ledger, results.records, metrics)
+        history = History(ledger, experiment, results)
         if where is not None:
-            found = found.within(_checked(where, config))
-            config = _with_slice(config, where, found.labels)
+            results = results.within(_validated_where(where, config))
+            config = _with_slice(config, where, results.labels)
         method = method_of(for_reading(config))
 
         @cache
         def conclude() -> Findings:
             try:
-                return findings_of(method, so_far)
+                return findings_of(method, history)
             finally:
-                ledger.dispose()  # it connects again if series are read
+                ledger.dispose()  # the ledger reconnects if series are read later
 
-        if not method.traits.is_sample:  # its tables come from series, which may be deleted later
+        # Analyse now, because the tables of such a study come from series that may be deleted.
+        if not method.traits.is_sample:
             conclude()
         points = [
             {"label": label, "metric": metric, **asdict(interval)}
-            for label, intervals in zip(found.labels, found.points, strict=True)
+            for label, intervals in zip(results.labels, results.points, strict=True)
             for metric, interval in intervals.items()
         ]
         return Results(
             name,
             experiment.state,
-            place.experiment(name),
+            opened_workspace.experiment(name),
             config,
-            runs_frame(found.records),
-            steps_with_plain_names(found.steps, found.records),  # read while the ledger is open
+            runs_frame(results.records),
+            steps_with_plain_names(results.steps, results.records),  # read while the ledger is open
             pd.DataFrame(points),
-            found,
+            results,
             conclude,
-            so_far,
+            history,
         )
 
 
-def _checked(where: Where, config: ExperimentConfig) -> Where:
+def _validated_where(where: Where, config: ExperimentConfig) -> Where:
     if not isinstance(where, Mapping):
         raise UserError('where: expected a dictionary such as {"loss": 0.5, "rule": ["a", "b"]}')
     if where and not config.can_be_sliced:
@@ -136,12 +151,12 @@ def _checked(where: Where, config: ExperimentConfig) -> Where:
 
 
 def _with_slice(config: ExperimentConfig, where: Where, labels: Sequence[str]) -> ExperimentConfig:
-    """Return a configuration with another slice. Its baseline stays if that is among the `labels`."""
+    """Return a configuration filtered by `where`. The baseline is kept if it is in `labels`."""
     baseline = config.comparison.baseline
     changes = {"where": conditions_of(where), "baseline": baseline if baseline in labels else None}
     return config.model_copy(update={"comparison": config.comparison.model_copy(update=changes)})
 
 
 def chosen_workspace(workspace: Path | str | None) -> Path:
-    """Return the folder that an argument names, by default the usual one."""
+    """Return the absolute path of the given workspace, or else the default workspace."""
     return Path(workspace).expanduser().absolute() if workspace else workspace_folder()

@@ -1,18 +1,21 @@
-"""Name an imported function or class as the command line does, such as `shop.py:shop`.
+"""Convert an imported function or class to its command-line name, such as `shop.py:shop`.
 
-Runs import the model anew, in other processes. If that gave them something else than the object that the
-caller holds, the results would silently be those of another model. So `model_text` refuses:
+Runs import the model again, in other processes. If that import gave a different object from the one
+that the caller passed, the results would silently come from a different model. So `model_text`
+rejects:
 
-1. An object that no import gives: a lambda, a partial, a bound method or an instance.
-2. A module whose import would start the experiment again, because the call has no guard.
-3. A module that differs from its file, as after an edit without a reload, or after `shop.RATE = 2`.
-   `imported/` finds such differences.
-4. A module that imports another of the user's, if runs would find a different file of that name.
+1. An object that cannot be imported: a lambda, a partial, a bound method or an instance.
+2. A module whose import would start the experiment again, because the call is not under
+   `if __name__ == "__main__":`.
+3. A module that differs from its file, for example after an edit without a reload, or after
+   `shop.RATE = 2`. `imported/` finds these differences.
+4. A module that imports another of the user's modules, if runs would find a different file of that
+   name.
 
-A model of `__main__` cannot be imported at all. `notebook/` writes a file for it.
+A model that is defined in `__main__` cannot be imported at all. `notebook/` writes it to a file.
 
-The object itself is not sent to the workers, because runs that cannot be repeated from files could not
-be resumed, verified or archived.
+The object itself is not sent to the workers, because a run can only be resumed, verified or
+archived if it can be repeated from files.
 """
 
 from __future__ import annotations
@@ -49,30 +52,39 @@ AS_PARAMETERS = 'give values as parameters={"NAME": VALUE}'
 
 
 def model_overrides(model: object, text: str = "") -> list[str]:
-    """Return the overrides for a model. `text` names the file of a model from cells or a script.
+    """Return the overrides that select a model.
 
-    A model that is passed as an object runs in this Python, even if another environment is active.
+    A model that is passed as an object runs in the current Python interpreter, even if another
+    environment is active.
+
+    Args:
+        model: The argument `model` of `run`.
+        text: For a model from a notebook or script, the `FILE.py:NAME` from which runs import it.
 
     Raises:
-        ConfigurationError: see `model_text` and `choose_model`.
+        ConfigurationError: See `model_text` and `choose_model`.
     """
-    active = os.environ.get("VIRTUAL_ENV") or os.environ.get("CONDA_PREFIX") or sys.prefix
-    is_other = callable(model) and Path(active) != Path(sys.prefix)
-    return choose_model(text or model_text(model), Path(sys.executable) if is_other else None)
+    active_environment = (
+        os.environ.get("VIRTUAL_ENV") or os.environ.get("CONDA_PREFIX") or sys.prefix
+    )
+    is_other_environment = callable(model) and Path(active_environment) != Path(sys.prefix)
+    return choose_model(
+        text or model_text(model), Path(sys.executable) if is_other_environment else None
+    )
 
 
 def model_text(model: object) -> str | None:
-    """Return a model as `--model` takes it: `FILE.py:NAME`, or `MODULE:NAME` if it is installed.
+    """Return a model as a value of `--model`: `FILE.py:NAME`, or `MODULE:NAME` if installed.
 
     Raises:
-        ConfigurationError: runs cannot import the object, or would get something else.
+        ConfigurationError: Runs cannot import the object, or would get a different object.
     """
     if model is None or isinstance(model, str):
         return model
     if isinstance(model, os.PathLike):
         return os.fsdecode(model)
     _expect_function_or_class(model)
-    module, name = _home_of(model)
+    module, name = _module_and_name_of(model)
     if not file_of(module).endswith(".py"):  # compiled, so there is no source to compare
         return f"{module.__name__}:{name}"
     sources = sources_of(module)
@@ -87,63 +99,71 @@ def model_text(model: object) -> str | None:
 def _expect_function_or_class(model: object) -> None:
     if isinstance(model, partial):
         inner = getattr(model.func, "__name__", "a function")
-        what = f"a partial of {inner}"
+        description = f"a partial of {inner}"
         advice = f"Pass {inner} itself, and {AS_PARAMETERS}"
     elif inspect.ismethod(model):
-        what = f"the bound method {model.__qualname__}"
+        description = f"the bound method {model.__qualname__}"
         advice = f"Pass its class, or a function in a .py file that calls it, and {AS_PARAMETERS}"
     elif isinstance(model, ModuleType):
-        what = f"the module {model.__name__}"
-        advice = f"Pass one of its own: {model.__name__}.NAME"
+        description = f"the module {model.__name__}"
+        advice = f"Pass one of its functions or classes: {model.__name__}.NAME"
     elif not callable(model) or not hasattr(model, "__qualname__"):
-        what = f"an instance of {type(model).__name__}"
+        description = f"an instance of {type(model).__name__}"
         advice = f"Pass the model's class, and {AS_PARAMETERS}"
     else:
         return
     raise ConfigurationError(
-        f"model: expected a function or class that runs can import, not {what}. {advice}"
+        f"model: expected a function or class that runs can import, not {description}. {advice}"
     )
 
 
-def _home_of(model: Any) -> tuple[ModuleType, str]:
-    """Return the module that has an object, and its name there."""
+def _module_and_name_of(model: Any) -> tuple[ModuleType, str]:
+    """Return the module from which an object can be imported, and its name in that module."""
     for layer in (model, *functions_in(model)):  # a decorator may not have copied the name
         module = sys.modules.get(getattr(layer, "__module__", ""))
         name = layer.__qualname__
         if module is None or not _is_importable(module) or "<" in name:
             continue
-        present: object = module
+        current: object = module
         for part in name.split("."):
-            present = getattr(present, part, None)
-        is_updated = has_autoreload() and _code_of(present) == _code_of(model)
-        if present is model or is_updated:
+            current = getattr(current, part, None)
+        is_updated = has_autoreload() and _code_of(current) == _code_of(model)
+        if current is model or is_updated:
             return module, name
         for alias, value in vars(module).items():  # as after `fast = njit(slow)`
             if value is model:
                 return module, alias
-    raise ConfigurationError(f"model={model.__name__}: {_why_homeless(model)}")
+    raise ConfigurationError(f"model={model.__name__}: {_why_not_importable(model)}")
 
 
 def _code_of(model: object) -> list[object]:
-    """Return what a function or class does. %autoreload gives old objects the code of new ones."""
+    """Return the instructions and defaults of a function, or of the methods of a class.
+
+    IPython's %autoreload updates the code of old objects in place, so they equal the new ones in
+    this respect.
+    """
     parts = [v for _, v in sorted(vars(model).items())] if isinstance(model, type) else [model]
     functions = (function for part in parts for function in functions_in(part))
-    return [(instructions(each.__code__), repr(each.__defaults__)) for each in functions]
+    return [
+        (instructions(function.__code__), repr(function.__defaults__)) for function in functions
+    ]
 
 
 def _is_importable(module: ModuleType) -> bool:
     return module.__name__ != "__main__" and bool(file_of(module))
 
 
-def _why_homeless(model: Any) -> str:
+def _why_not_importable(model: Any) -> str:
     name = model.__qualname__
     module = sys.modules.get(getattr(model, "__module__", ""))
     if "<" in name:
-        what = "a lambda" if name.endswith("<lambda>") else f"defined inside {name.split('.<')[0]}"
+        description = (
+            "a lambda" if name.endswith("<lambda>") else f"defined inside {name.split('.<')[0]}"
+        )
         code = getattr(model, "__code__", None)
         place = f"{code.co_filename}, line {code.co_firstlineno}" if code else model.__module__
         return (
-            f"it is {what} ({place}), so runs cannot import it. "
+            f"it is {description} ({place}), so runs cannot import it. "
             f"Define it with def or class at the top level of a .py file, and {AS_PARAMETERS}"
         )
     statement = f"import {name.split('.')[0]}"
@@ -153,17 +173,21 @@ def _why_homeless(model: Any) -> str:
             f"import the model again: `from {module.__name__} {statement}`. "
             "If you wrapped it, do that at the top level of the file"
         )
-    return f'it is from no imported file. Name its file instead: model="FILE.py:{name}"'
+    return f'it does not come from an imported file. Name its file instead: model="FILE.py:{name}"'
 
 
 def _expect_guarded_call(sources: list[Source], name: str) -> None:
-    """Refuse a call that importing the model would repeat."""
-    main = sys._current_frames()[threading.main_thread().ident or 0]  # noqa: SLF001 - documented
-    stack = list(traceback.walk_stack(main))
+    """Raise if importing the model would repeat the current call of quorumlab."""
+    main_frame = sys._current_frames()[threading.main_thread().ident or 0]  # noqa: SLF001 - documented
+    stack = list(traceback.walk_stack(main_frame))
     for source in sources:
-        own = [(f.f_code.co_name, line) for f, line in stack if f.f_globals is vars(source.module)]
-        lines = dict(own)
-        if "<module>" in lines and source.guarded_lines.isdisjoint(line for _, line in own):
+        module_frames = [
+            (f.f_code.co_name, line) for f, line in stack if f.f_globals is vars(source.module)
+        ]
+        lines = dict(module_frames)
+        if "<module>" in lines and source.guarded_lines.isdisjoint(
+            line for _, line in module_frames
+        ):
             raise ConfigurationError(
                 f"model={name}: runs import {source.path}, whose line {lines['<module>']} would start "
                 f"the experiment again. Put that call under `{GUARD}`"
@@ -173,23 +197,30 @@ def _expect_guarded_call(sources: list[Source], name: str) -> None:
 def expect_unchanged(
     sources: list[Source], name: str, *, is_from_cells: bool = False, carried: Collection[str] = ()
 ) -> None:
-    """Check that importing a model's modules gives what this process has, apart from `carried` names.
+    """Check that importing a model's modules would reproduce the modules in this process.
+
+    Args:
+        sources: The files of the modules, in the order of `sources_of`.
+        name: The name of the model, for the error message.
+        is_from_cells: Whether the model is defined in a notebook or script, which changes the
+            advice in the error message.
+        carried: The names of variables that are allowed to differ from the files.
 
     Raises:
-        ConfigurationError: it does not.
+        ConfigurationError: A module differs from its file.
     """
     variables = variables_of(sources) | set(carried)
     for position, source in enumerate(sources):
-        found = difference(source, variables)
-        if found is not None:
+        mismatch = difference(source, variables)
+        if mismatch is not None:
             if is_from_cells:
                 raise ConfigurationError(
-                    f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
+                    f"model={name}: runs import {source.path}, and would not get what you have: {mismatch}. "
                     "If you have edited the file, restart Python or the kernel. If you have changed it in memory, "
                     "write that change into the file or make it a parameter"
                 )
             raise ConfigurationError(
-                f"model={name}: runs import {source.path}, and would not get what you have: {found}. "
+                f"model={name}: runs import {source.path}, and would not get what you have: {mismatch}. "
                 f"To run the file as it is, {_how_to_reload(sources[position:], name)}. "
                 "To keep a change that you made in memory, write it into the file or make it a parameter. "
                 f'To skip this check, pass model="{sources[-1].path}:{name}"'
@@ -198,10 +229,10 @@ def expect_unchanged(
 
 def _how_to_reload(sources: list[Source], name: str) -> str:
     modules = [source.module.__name__ for source in sources]
-    hiding = [str(s.cache()) for s in sources if s.is_cache_trusted() and has_other_cache(s)]
+    stale_caches = [str(s.cache()) for s in sources if s.is_cache_trusted() and has_other_cache(s)]
     statements = [
-        "import importlib, os" if hiding else "import importlib",
-        *(f"os.remove({file!r})" for file in hiding),
+        "import importlib, os" if stale_caches else "import importlib",
+        *(f"os.remove({file!r})" for file in stale_caches),
         *(f"importlib.reload(importlib.import_module({module!r}))" for module in modules),
         f"from {modules[-1]} import {name.split('.', maxsplit=1)[0]}",
     ]
@@ -209,19 +240,19 @@ def _how_to_reload(sources: list[Source], name: str) -> str:
 
 
 def _expect_same_imports(sources: list[Source], name: str) -> None:
-    """Refuse a module whose name leads runs to another file, as they lack this `sys.path`."""
+    """Raise if runs would import a different file for a module, as their `sys.path` differs."""
     nodes = (node for source in sources for node in ast.walk(source.tree))
     if any(isinstance(node, ast.Attribute) and ast.unparse(node) == "sys.path" for node in nodes):
         return  # the model sets its own path
-    *others, home = sources
-    package = home.module.__package__
-    root = home.path.parents[package.count(".") + 1 if package else 0]
-    given = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
-    folders = [str(root), *given, str(home.path.parent), str(project_folder())]
-    for source in (each for each in others if "." not in each.module.__name__):
-        found = PathFinder.find_spec(source.module.__name__, folders)
-        if found is not None and found.origin and not source.path.samefile(found.origin):
+    *others, model_source = sources
+    package = model_source.module.__package__
+    root = model_source.path.parents[package.count(".") + 1 if package else 0]
+    python_path = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
+    folders = [str(root), *python_path, str(model_source.path.parent), str(project_folder())]
+    for source in (other for other in others if "." not in other.module.__name__):
+        spec = PathFinder.find_spec(source.module.__name__, folders)
+        if spec is not None and spec.origin and not source.path.samefile(spec.origin):
             raise ConfigurationError(
                 f"model={name}: you have imported {source.path}, but runs would import "
-                f"{found.origin}. Move the one that you mean into {root}, and restart Python"
+                f"{spec.origin}. Move the one that you mean into {root}, and restart Python"
             )

@@ -1,8 +1,8 @@
-"""Turn the arguments of `run`, `optimise` and `calibrate` into overrides and given values.
+"""Convert the arguments of `run`, `optimise` and `calibrate` to overrides and parameter values.
 
-Settings become Hydra's overrides: `replicates=10` is `experiment.replicates=10`. The values of parameters
-do not go through Hydra's grammar, in which commas, quotes and `${...}` have a meaning. Each is a `Given`,
-a key with its value, and each point is a row of these.
+Settings become Hydra overrides: `replicates=10` becomes `experiment.replicates=10`. Parameter
+values bypass Hydra's grammar, in which commas, quotes and `${...}` have special meanings. Each
+value is instead stored with its key in a `Given`, and each point is a row of `Given` objects.
 """
 
 from __future__ import annotations
@@ -46,30 +46,30 @@ KEYS = {
 
 @dataclass
 class Arguments:
-    """What the three functions have in common.
+    """The arguments that `run`, `optimise` and `calibrate` have in common.
 
-    Resolve and compose them in one `with` block. It keeps a written model in its place until its
-    version is stored.
+    Resolve the arguments and compose the configuration inside one `with` block. The block keeps
+    other processes from replacing a generated model file until the model's version has been stored.
     """
 
     overrides: Sequence[str]
     model: Any
     parameters: Any
     settings: Mapping[str, Any]
-    """The arguments that `KEYS` names."""
+    """The values of the arguments that are listed in `KEYS`."""
     workspace: Path | str | None
     orchestrator: str | None
     intervention: Any = None
     warnings: list[str] = field(default_factory=list)
     parts: Parts = ()
-    """The parts of each row that `resolved` has returned."""
+    """For each row that `resolved` returned, the parts of the study to which the row belongs."""
     _files: ExitStack = field(default_factory=ExitStack)
 
     def __post_init__(self) -> None:
-        wrong = [word for word in self.overrides if not isinstance(word, str)]
-        if wrong:
+        non_strings = [override for override in self.overrides if not isinstance(override, str)]
+        if non_strings:
             raise ConfigurationError(
-                f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
+                f'{shortened(repr(non_strings[0]))}: each override must be a string, such as "parameters.a=1,2". '
                 "Pass a model as model=..., and a dictionary as parameters=..."
             )
 
@@ -80,39 +80,47 @@ class Arguments:
         self._files.__exit__(*error)
 
     def full_keys(self, factors: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
-        """Return factors in which a plain name stands for a parameter of the user's model."""
+        """Return the factors with `parameters.` prefixed to the names of the model's parameters."""
         if not isinstance(factors, Mapping) or self.model in (None, *model_names()):
             return factors
-        own = {*ExternalExperiment.model_fields, *groups()} - {"outcomes", "figures"}
+        config_sections = {*ExternalExperiment.model_fields, *groups()} - {"outcomes", "figures"}
         keys = [*map(key_of, self.overrides), *map(str, factors)]
         if self.intervention is None and "intervention.step" not in keys:
-            own.remove("intervention")  # a model may have a parameter of that name
-        found = {
-            key if str(key).split(".")[0] in own else f"parameters.{key}": factor
+            config_sections.remove("intervention")  # a model may have a parameter of that name
+        prefixed = {
+            key if str(key).split(".")[0] in config_sections else f"parameters.{key}": factor
             for key, factor in factors.items()
         }
-        if len(found) < len(factors):
+        if len(prefixed) < len(factors):
             raise ConfigurationError("factors: a parameter is given twice. Remove one")
-        return found
+        return prefixed
 
     def resolved(self, others: Iterable[str] = ()) -> tuple[list[str], list[list[Given]]]:
-        """Return the overrides and the given values of each point. `others` set further keys.
+        """Return the overrides, and a row of parameter values for each point.
 
-        A model from cells or a script is written to its file.
+        A model that is defined in a notebook or a script is written to its file.
+
+        Args:
+            others: Further overrides or keys of the call, which are checked for duplicates.
 
         Raises:
-            UserError: an argument cannot be used, or a setting is given twice.
+            UserError: An argument is invalid, or a setting is given twice.
         """
         defaults = _defaults_of(self.model)
         parameters = Parameters.of(self.parameters, defaults)
-        words = [_setting(name, v) for name, v in self.settings.items() if v is not None]
+        setting_overrides = [
+            _setting_override(name, v) for name, v in self.settings.items() if v is not None
+        ]
         seeds = parameters.take_seeds()
         if seeds:
             if self.settings["replicates"] is not None:
                 raise ConfigurationError(
                     f"parameters has {seeds[0]}, whose values are the replicates. Remove it, or replicates"
                 )
-            words += [f"seed_parameter={seeds[0]}", f"experiment.seeds={override_value(seeds[1])}"]
+            setting_overrides += [
+                f"seed_parameter={seeds[0]}",
+                f"experiment.seeds={override_value(seeds[1])}",
+            ]
         for name, value in () if parameters.is_table else (self.parameters or {}).items():
             if type(value) in (tuple, set) and isinstance(defaults.get(name), int | float):
                 self.warnings.append(
@@ -120,41 +128,53 @@ class Arguments:
                 )
         rows = parameters.rows(is_exact=callable(self.model))
         change = InterventionArgument(self.intervention)
-        given = {word.key: word for row in reversed(rows) for word in row}.values()
-        _expect_once([*words, *given, *change.given_keys()], [*self.overrides, *others])
-        of_model, places = self._model_overrides(parameters, change.from_cells())
-        changes = list(change.rows(places))
-        rows = [[*row, *more] for row in rows for more in changes]
-        self.parts = [own for own in parameters.parts for _ in changes]
-        # A cell is run again after each edit, with the same name. Its earlier results are then set
-        # aside, where a command would refuse the name.
+        given = {override.key: override for row in reversed(rows) for override in row}.values()
+        _expect_no_duplicates(
+            [*setting_overrides, *given, *change.given_keys()], [*self.overrides, *others]
+        )
+        model_overrides, policy_locations = self._model_overrides(parameters, change.from_cells())
+        changes = list(change.rows(policy_locations))
+        rows = [[*row, *change_row] for row in rows for change_row in changes]
+        self.parts = [row_parts for row_parts in parameters.parts for _ in changes]
+        # A notebook cell is run again after each edit, with the same experiment name. A command
+        # would reject that name as taken, but here the earlier experiment is renamed instead.
         is_edited_often = self.settings["name"] is not None and is_in_cells()
-        if is_edited_often or self._had_infinity_as_text(parameters):
-            words.append("experiment.keep_old=true")
-        own = [word for word in self.overrides if word not in SWEEP_FLAGS]
-        return [*self._orchestrator(), *of_model, *words, *own, *self._workspace()], rows
+        if is_edited_often or self._had_infinity_as_label(parameters):
+            setting_overrides.append("experiment.keep_old=true")
+        user_overrides = [override for override in self.overrides if override not in SWEEP_FLAGS]
+        return [
+            *self._orchestrator(),
+            *model_overrides,
+            *setting_overrides,
+            *user_overrides,
+            *self._workspace(),
+        ], rows
 
     def for_search(self, factors: Iterable[str] | None) -> tuple[list[str], list[Given]]:
-        """Do what `resolved` does for a study that chooses its points.
+        """Like `resolved`, for a search or calibration, which chooses its points itself.
+
+        Args:
+            factors: The keys that the study varies.
 
         Raises:
-            UserError: as `resolved`, or the parameters are a sweep.
+            UserError: An argument is invalid, a setting is given twice, or the parameters are a
+                sweep.
         """
-        words, (row, *more) = self.resolved(map(str, factors or ()))
-        if more:
+        overrides, (row, *other_rows) = self.resolved(map(str, factors or ()))
+        if other_rows:
             arguments = "parameters" if self.intervention is None else "parameters and intervention"
             raise ConfigurationError(
                 f"{arguments}: expected one value for each. Put what varies into factors"
             )
-        return words, row
+        return overrides, row
 
     def _orchestrator(self) -> list[str]:
-        words = ["orchestrator=none"]
+        overrides = ["orchestrator=none"]
         if is_in_flow():
-            words = [*worker_overrides(), "orchestrator=prefect"]
+            overrides = [*worker_overrides(), "orchestrator=prefect"]
         if self.orchestrator is not None:
-            words.append(f"orchestrator={self.orchestrator}")
-        return words
+            overrides.append(f"orchestrator={self.orchestrator}")
+        return overrides
 
     def _workspace(self) -> list[str]:
         is_among_overrides = "workspace" in map(key_of, self.overrides)
@@ -165,12 +185,13 @@ class Arguments:
     def _model_overrides(
         self, parameters: Parameters, policies: Mapping[str, object]
     ) -> tuple[list[str], dict[str, str]]:
-        """Return the overrides that name the model, and what makes objects of stored texts.
+        """Return the overrides for the model and for converting stored strings back to objects.
 
-        `policies` are functions from cells, by their labels. Their places are returned too.
+        `policies` maps labels to intervention functions that are defined in a notebook or script.
+        The second return value has the `FILE.py:NAME` location of each of these functions.
         """
-        makers = dict.fromkeys(parameters.literals, LITERAL)
-        _expect_python(self.model, [*makers, *parameters.choices])
+        converters = dict.fromkeys(parameters.literals, LITERAL)
+        _expect_python(self.model, [*converters, *parameters.choices])
         grids = (
             self.parameters
             if parameters.parts
@@ -179,21 +200,28 @@ class Arguments:
             else [self.parameters or {}]
         )
         given = [value for grid in grids for value in grid.values()]
-        passed = [v for each in given for v in (each, *(each if type(each) is list else ()))]
+        passed = [
+            v
+            for argument in given
+            for v in (argument, *(argument if type(argument) is list else ()))
+        ]
         choices: dict[str, Mapping[str, object]] = dict(parameters.choices)
         if policies:
             choices[POLICIES] = policies
         way = way_to_the_runs(self.model, choices, passed, self._place(), self._files)
         self.warnings += way.warnings
-        makers |= way.lookups
-        places = {label: makers.pop(f"{POLICIES} {label}") for label in policies}
-        classes = [f"classes.{name}={override_value(at)}" for name, at in makers.items()]
-        return [*way.overrides, *classes], places
+        converters |= way.lookups
+        locations = {label: converters.pop(f"{POLICIES} {label}") for label in policies}
+        classes = [
+            f"classes.{name}={override_value(location)}" for name, location in converters.items()
+        ]
+        return [*way.overrides, *classes], locations
 
-    def _had_infinity_as_text(self, parameters: Parameters) -> bool:
-        """Return whether release 0.5.0 has stored this experiment with labels in place of its numbers.
+    def _had_infinity_as_label(self, parameters: Parameters) -> bool:
+        """Return whether release 0.5.0 stored this experiment with labels instead of numbers.
 
-        The same call makes other runs now, and must not fail because the name is taken.
+        That happened to parameters with an infinite value. The same call now produces different
+        runs, and must not fail because the experiment's name is taken.
         """
         numbers = parameters.columns.keys() - parameters.choices.keys()
         infinite = [name for name in numbers if "inf" in repr(parameters.columns[name])]
@@ -202,21 +230,23 @@ class Arguments:
         place = self._place()
         if not place.experiment:
             return False
-        makers = place.stored_configs().get(place.experiment, {}).get("classes", {})
-        return any(makers.get(name, LITERAL) != LITERAL for name in infinite)
+        converters = place.stored_configs().get(place.experiment, {}).get("classes", {})
+        return any(converters.get(name, LITERAL) != LITERAL for name in infinite)
 
     def _place(self) -> Place:
-        """Return where the results will be, as far as the arguments say."""
-        values = {key_of(word): word.partition("=")[2].strip("'\"") for word in self.overrides}
+        """Return the workspace and experiment name, as far as the arguments determine them."""
+        values = {
+            key_of(override): override.partition("=")[2].strip("'\"") for override in self.overrides
+        }
         workspace = chosen_workspace(self.workspace or values.get("workspace"))
         return Place(workspace, str(self.settings["name"] or values.get(KEYS["name"], "")))
 
 
 def outcome_overrides(outcomes: Mapping[str, str] | None) -> list[str]:
-    """Return the overrides that name outcomes.
+    """Return the overrides that define the given outcomes.
 
     Raises:
-        ConfigurationError: The argument is no dictionary of strings.
+        ConfigurationError: The argument is not a dictionary of strings.
     """
     if outcomes is None:
         return []
@@ -233,7 +263,7 @@ def outcome_overrides(outcomes: Mapping[str, str] | None) -> list[str]:
     return [f'outcomes."{name}"={quoted(formula)}' for name, formula in pairs]
 
 
-def _setting(name: str, value: Any) -> str:
+def _setting_override(name: str, value: Any) -> str:
     if name == "name":
         return f"{KEYS[name]}={override_value(str(value))}"
     try:
@@ -244,10 +274,10 @@ def _setting(name: str, value: Any) -> str:
         ) from error
 
 
-def _expect_once(own: Sequence[str], others: Sequence[str]) -> None:
-    for position, word in enumerate(own):
-        key = key_of(word)
-        for other in (*own[:position], *others):
+def _expect_no_duplicates(from_arguments: Sequence[str], others: Sequence[str]) -> None:
+    for position, override in enumerate(from_arguments):
+        key = key_of(override)
+        for other in (*from_arguments[:position], *others):
             if overlap([key], [key_of(other)]):
                 argument = next((name for name in KEYS if KEYS[name] == key), key.split(".")[0])
                 argument = argument if argument in (*KEYS, "intervention") else "parameters"
@@ -257,16 +287,20 @@ def _expect_once(own: Sequence[str], others: Sequence[str]) -> None:
 
 
 def _expect_python(model: Any, names: Sequence[str]) -> None:
-    """Refuse objects for parameters that are not the arguments of a function or class."""
+    """Reject arbitrary objects as values, except as arguments of a Python function or class."""
     is_python = model is None or callable(model) or parts_of(str(model))
     for name in names:
         if "." in name or not (is_python or model in choices_of("model")):
             raise ConfigurationError(
-                f"parameters: {name} takes numbers, texts, and lists and dictionaries of them. "
+                f"parameters: {name} takes numbers, strings, and lists and dictionaries of them. "
                 "Other objects can only be whole arguments of a Python function or class"
             )
 
 
 def _defaults_of(model: Any) -> dict[str, Any]:
     parameters = parameters_of(model).items() if callable(model) else ()
-    return {name: each.default for name, each in parameters if each.default is not each.empty}
+    return {
+        name: parameter.default
+        for name, parameter in parameters
+        if parameter.default is not parameter.empty
+    }

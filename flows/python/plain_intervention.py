@@ -1,4 +1,4 @@
-"""Turn the argument `intervention` of `quorumlab.run` into the values of points."""
+"""Convert the argument `intervention` of `quorumlab.run` to the values of points."""
 
 from __future__ import annotations
 
@@ -16,13 +16,17 @@ from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION
 
 
 class InterventionArgument:
-    """The values of each key. As in `parameters`, a list is swept. `apply` also takes functions."""
+    """The values of each key of an intervention.
+
+    As in `parameters`, a list is swept. The key `apply` also accepts functions.
+    """
 
     def __init__(self, given: Any) -> None:
-        """Read a dictionary, or None.
+        """Parse a dictionary or None.
 
         Raises:
-            ConfigurationError: it is neither, or has a value that a configuration cannot hold.
+            ConfigurationError: The argument has another type, or contains a value that a
+                configuration cannot store.
         """
         if not isinstance(given, Mapping | None) or not all(type(k) is str for k in given or ()):
             raise ConfigurationError(
@@ -30,13 +34,13 @@ class InterventionArgument:
                 key=SECTION,
             )
         self._columns = {
-            f"{SECTION}.{name}": values_of(name, each) for name, each in (given or {}).items()
+            f"{SECTION}.{name}": values_of(name, entry) for name, entry in (given or {}).items()
         }
         for key, values in self._columns.items():
             for value in values:
                 if not is_json(value) and not (key == APPLY_KEY and callable(value)):
                     raise ConfigurationError(
-                        f"{shortened(repr(value))} is no number, text, list or dictionary. To sweep, "
+                        f"{shortened(repr(value))} is not a number, string, list or dictionary. To sweep, "
                         'pass a list. To set another object, make it in a function under "apply"',
                         key=key,
                     )
@@ -48,7 +52,7 @@ class InterventionArgument:
         return [f"{key}=" for key in self._columns]
 
     def from_cells(self) -> dict[str, object]:
-        """Return the functions that runs cannot import, by their labels. They are written to a file."""
+        """Return the functions that runs cannot import, by label, to be written to a file."""
         pairs = zip(self._labels, self._functions, strict=True)
         return {
             label: function
@@ -57,20 +61,26 @@ class InterventionArgument:
         }
 
     def rows(self, places: Mapping[str, str]) -> list[tuple[Given, ...]]:
-        """Return the values of each combination, given the places of the functions `from_cells`.
+        """Return a row for each combination of the intervention's values.
+
+        Args:
+            places: The `FILE.py:NAME` location of each function that `from_cells` returned, by
+                label.
 
         Raises:
-            ConfigurationError: runs cannot import one of the other functions.
+            ConfigurationError: Runs cannot import one of the other functions.
         """
         columns = dict(self._columns)
         if self._functions:
             pairs = zip(self._labels, self._functions, strict=True)
-            columns[APPLY_KEY] = [places.get(label) or _place_of(each) for label, each in pairs]
+            columns[APPLY_KEY] = [
+                places.get(label) or _location_of(function) for label, function in pairs
+            ]
         given = ([Given(key, value) for value in values] for key, values in columns.items())
         return list(itertools.product(*given))
 
 
-def _place_of(function: Any) -> str | None:
+def _location_of(function: Any) -> str | None:
     if callable(function) and not hasattr(function, "__qualname__"):
         raise ConfigurationError(
             f"expected a function, not {shortened(repr(function))}. Pass the function itself, and "

@@ -1,20 +1,22 @@
-"""Turn the argument `parameters` into points, whose values reach the model as they were given.
+"""Convert the argument `parameters` to points, so that the model receives the values unchanged.
 
-Settings are stored as JSON, but a caller may pass any object. So `Parameters.stored` chooses one of three
-forms for all values of a parameter:
+Settings are stored as JSON, but a caller may pass any object. So `Parameters.stored` chooses one of
+three representations for all values of a parameter:
 
-    given                    stored                   how a run gets the value
-    [1, 2.5, "a"]            as they are              from the settings
-    [(10, 10), (20, 20)]     "(10, 10)", "(20, 20)"   by `ast.literal_eval`, so a tuple stays a tuple
-    [greedy, cautious]       "greedy", "cautious"     by its label, from a file that `notebook/` writes
+    given                  stored                  how a run gets the value
+    [1, 2.5, "a"]          unchanged               from the settings
+    [(10, 10), (20, 20)]   "(10, 10)", "(20, 20)"  by `ast.literal_eval`, so a tuple stays a tuple
+    [greedy, cautious]     "greedy", "cautious"    by its label, from a file written by `notebook/`
 
-In the last two cases, the setting `classes.NAME` names the function that turns the text into the value.
+In the last two cases, the setting `classes.NAME` names the function that converts the string back
+to the value.
 
-A list, a range or an array of one dimension is swept. A tuple is one value, unlike in Mesa's `batch_run`,
-because it is usually a size or a position.
+A list, a range or a one-dimensional array is swept. A tuple is a single value, unlike in Mesa's
+`batch_run`, because a tuple is usually a size or a position.
 
-A list of dictionaries is a study with parts, each a grid, as in scikit-learn's `ParameterGrid`. It becomes
-a table, in which a parameter that a part does not name has an `EMPTY` cell, and so keeps its default.
+A list of dictionaries is a study with several parts, each of which is a grid, as in scikit-learn's
+`ParameterGrid`. The list is converted to a table. If a part does not mention a parameter, that
+parameter's cell is `EMPTY`, and the parameter keeps its default.
 """
 
 from __future__ import annotations
@@ -49,65 +51,76 @@ SAME_SEEDS = (
 MAX_LITERAL = 200
 SCALARS = (type(None), bool, int, float, str)
 EMPTY = object()
-"""A cell of a table that leaves the parameter as it is."""
+"""Marks an empty table cell, for which the parameter keeps its default."""
 OF_NUMPY = (np.bool_, np.integer, np.floating, np.str_)
 
 
 @dataclass
 class Parameters:
-    """The values of each parameter: its column of a table, or its part of a grid."""
+    """The values of each parameter, as a column of a table or an axis of a grid."""
 
     columns: dict[str, list[Any]]
     is_table: bool = False
     literals: list[str] = field(default_factory=list)
     """The parameters whose values are stored as Python literals."""
     choices: dict[str, dict[str, object]] = field(default_factory=dict)
-    """Those whose values are stored as labels, with the object of each label."""
+    """The parameters whose values are stored as labels, each with a map from label to object."""
     parts: list[tuple[str, ...]] = field(default_factory=list)
-    """For a list of dictionaries: the part of each row."""
+    """If a list of dictionaries was given: the parts of the study to which each row belongs."""
     defaults: Mapping[str, Any] = field(default_factory=dict)
     """The model's defaults, if the model was given as a function or class."""
 
     @classmethod
     def of(cls, given: Any, defaults: Mapping[str, Any] = MappingProxyType({})) -> Parameters:
-        """Read a dictionary, a list of dictionaries or a data frame.
+        """Parse a dictionary, a list of dictionaries or a data frame.
+
+        Args:
+            given: The argument `parameters` of `run`, or None.
+            defaults: The default of each parameter of the model.
 
         Raises:
-            ConfigurationError: it is none of these, or has no point or too many.
+            ConfigurationError: The argument has another type, or has no points or too many.
         """
         is_table = hasattr(given, "iterrows")
         given = {} if given is None else given
         if isinstance(given, list) and given and all(isinstance(x, Mapping) for x in given):
-            return cls._of_parts([cls.of(each) for each in given], defaults)
+            return cls._of_parts([cls.of(grid) for grid in given], defaults)
         if not is_table and not isinstance(given, Mapping):
             raise ConfigurationError(
                 f'parameters: expected a dictionary such as {{"speed": [1, 2]}}, a list of those, or a data frame, not {shortened(repr(given))}'
             )
-        for name, n in Counter(list(given)).items():
-            if not isinstance(name, str) or n > 1 or not all(name.split(".")):
-                raise ConfigurationError(f"parameters: {name!r} is no name, or is given twice")
+        for name, count in Counter(list(given)).items():
+            if not isinstance(name, str) or count > 1 or not all(name.split(".")):
+                raise ConfigurationError(
+                    f"parameters: {name!r} is not a valid parameter name, or appears twice"
+                )
         if not is_table:
-            return cls({name: values_of(name, each) for name, each in given.items()})
+            return cls({name: values_of(name, value) for name, value in given.items()})
         _expect_points(given)
-        columns = {name: _cells_of(name, own, defaults.get(name)) for name, own in given.items()}
+        columns = {
+            name: _cells_of(name, column, defaults.get(name)) for name, column in given.items()
+        }
         return cls(columns, is_table=True, defaults=defaults)
 
     @classmethod
     def _of_parts(cls, grids: Sequence[Parameters], defaults: Mapping[str, Any]) -> Parameters:
         if any(grid.take_seeds() for grid in grids):
             raise ConfigurationError(f"parameters: {SAME_SEEDS.format('the seeds from the parts')}")
-        every = (
+        all_rows = (
             (f"part{number}", dict(zip(grid.columns, row, strict=True)))
             for number, grid in enumerate(grids, 1)
             for row in itertools.product(*grid.columns.values())
         )
-        rows = list(itertools.islice(every, MAX_COMBINATIONS + 1))
+        rows = list(itertools.islice(all_rows, MAX_COMBINATIONS + 1))
         names = dict.fromkeys(name for grid in grids for name in grid.columns)
         columns = {name: [row.get(name, EMPTY) for _, row in rows] for name in names}
         return cls(columns, is_table=True, parts=[(part,) for part, _ in rows], defaults=defaults)
 
     def take_seeds(self) -> tuple[str, list[int]] | None:
-        """Remove a parameter that lists seeds, as in a call of `batch_run`. Return its name and them."""
+        """Remove a parameter that lists seeds, as in a call of Mesa's `batch_run`.
+
+        Return the parameter's name and the seeds, or None if there is no such parameter.
+        """
         for name in (name for name in SEEDS if name in self.columns and not self.is_table):
             if all(type(value) is int for value in self.columns[name]):
                 return name, self.columns.pop(name)
@@ -116,18 +129,24 @@ class Parameters:
         return None
 
     def stored(self, name: str, values: Sequence[Any], *, is_exact: bool) -> list[Any]:
-        """Return what a configuration holds of a parameter's values, and note how to get them back.
+        """Return a parameter's values in the form in which the configuration stores them.
 
-        Unless `is_exact`, lists and dictionaries get the types of their defaults, as on the command line.
+        If the values are stored as literals or labels, record that in `literals` or `choices`.
+
+        Args:
+            name: The name of the parameter.
+            values: All values of the parameter.
+            is_exact: Whether lists and dictionaries must reach the model unchanged. Otherwise they
+                are converted to the types of their defaults, as on the command line.
         """
         if all(map(_is_scalar if is_exact and "." not in name else is_json, values)):
             return [value | {REPLACE: True} if type(value) is dict else value for value in values]
         if all(_is_literal(value) and len(repr(value)) <= MAX_LITERAL for value in values):
             self.literals.append(name)
             return list(map(as_literal, values))
-        if len(values) > 1 and all(type(value) in (int, float) for value in values):  # with nan
+        if len(values) > 1 and all(type(value) in (int, float) for value in values):  # one is nan
             text = (
-                f"{name} has nan, so tables and charts show all its values as texts. "
+                f"{name} has nan, so tables and charts show all its values as strings. "
                 "If the model allows it, use None for no value, or math.inf for no limit"
             )
             print(f"quorumlab: warning: {text}", file=sys.stderr)
@@ -136,16 +155,19 @@ class Parameters:
         return labels
 
     def rows(self, *, is_exact: bool) -> list[list[Given]]:
-        """Return the values of each point.
+        """Return a row of values for each point.
+
+        Args:
+            is_exact: See `stored`.
 
         Raises:
-            ConfigurationError: there are too many points, or one is there twice.
+            ConfigurationError: There are too many points, or a point appears twice.
         """
-        columns = [self._words(name, is_exact=is_exact) for name in self.columns]
-        every = zip(*columns, strict=True) if self.is_table else itertools.product(*columns)
+        columns = [self._column_overrides(name, is_exact=is_exact) for name in self.columns]
+        combinations = zip(*columns, strict=True) if self.is_table else itertools.product(*columns)
         rows = [
-            tuple(word for word in row if word is not None)
-            for row in itertools.islice(every, MAX_COMBINATIONS + 1)
+            tuple(override for override in row if override is not None)
+            for row in itertools.islice(combinations, MAX_COMBINATIONS + 1)
         ] or [()] * len(self.parts)
         counts = Counter(zip(rows, self.parts or [()] * len(rows), strict=True))
         if counts.total() > MAX_COMBINATIONS:
@@ -155,7 +177,7 @@ class Parameters:
         repeated = next((row or ["an empty row"] for (row, _), n in counts.items() if n > 1), None)
         if repeated:
             raise ConfigurationError(
-                f"{shortened(listed(repeated))} is there twice. To repeat a point, pass replicates=N. "
+                f"{shortened(listed(repeated))} appears twice. To repeat a point, pass replicates=N. "
                 "To give the model a whole list, put it into another: [[1, 1]]"
             )
         parts_of: dict[tuple[Given, ...], tuple[str, ...]] = {}
@@ -164,37 +186,38 @@ class Parameters:
         self.parts = list(parts_of.values()) if self.parts else []
         return list(map(list, parts_of))
 
-    def _words(self, name: str, *, is_exact: bool) -> list[Given | None]:
+    def _column_overrides(self, name: str, *, is_exact: bool) -> list[Given | None]:
         """Return the override of each value of a parameter, and None for an empty cell."""
         values = self.columns[name]
-        present = [value for value in values if value is not EMPTY]
-        stored = iter(self.stored(name, present, is_exact=is_exact))
-        if len(present) == len(values) or name not in (*self.literals, *self.choices):
+        filled = [value for value in values if value is not EMPTY]
+        stored = iter(self.stored(name, filled, is_exact=is_exact))
+        if len(filled) == len(values) or name not in (*self.literals, *self.choices):
             return [
                 None if v is EMPTY else Given(f"parameters.{name}", next(stored)) for v in values
             ]
-        # `classes.NAME` holds at all points, so each needs a value that it can turn into an object.
+        # The converter in `classes.NAME` applies to all points, so every point needs a value that
+        # it can convert. Fill the empty cells with the default.
         if name not in self.defaults:
             raise ConfigurationError(
                 f"parameters: {name} takes objects, so every part or row needs a value of it. Add one"
             )
         self.columns[name] = [self.defaults[name] if v is EMPTY else v for v in values]
-        self.literals = [each for each in self.literals if each != name]
+        self.literals = [other for other in self.literals if other != name]
         self.choices.pop(name, None)
-        return self._words(name, is_exact=is_exact)
+        return self._column_overrides(name, is_exact=is_exact)
 
 
 def values_of(name: str, given: Any) -> list[Any]:
-    """Return the values that are swept, or the only one in a list."""
+    """Return the values to sweep, or a list with the single value if `given` is not a sweep."""
     is_sweep = isinstance(given, list | range | Iterator | KeysView | ValuesView)
     is_sweep = is_sweep or getattr(given, "ndim", None) == 1
     values = itertools.islice(given if is_sweep else [given], MAX_COMBINATIONS + 1)
-    found = [value.item() if isinstance(value, OF_NUMPY) else value for value in values]
-    if not found:
+    plain_values = [value.item() if isinstance(value, OF_NUMPY) else value for value in values]
+    if not plain_values:
         raise ConfigurationError(
             f"parameters: {name} has no values. To give the model an empty list, write [[]]"
         )
-    return found
+    return plain_values
 
 
 def _expect_points(table: Any) -> None:
@@ -208,15 +231,15 @@ def _expect_points(table: Any) -> None:
 
 
 def _cells_of(name: str, column: Any, default: Any) -> list[Any]:
-    """Return the values in a column of a data frame. NaN and NA are empty cells, but None is a value."""
+    """Return the values of a data frame column. NaN and NA are empty, but None is a value."""
     pairs = zip(values_of(name, column), column.isna(), strict=False)
     cells: list[Any] = [
         EMPTY if is_empty and value is not None else value for value, is_empty in pairs
     ]
-    present = [cell for cell in cells if cell is not EMPTY]
+    filled = [cell for cell in cells if cell is not EMPTY]
     # pandas turns whole numbers into floats if their column has an empty cell.
-    were_whole = all(type(cell) is float and cell.is_integer() for cell in present)
-    if len(present) < len(cells) and were_whole and not isinstance(default, float):
+    were_whole = all(type(cell) is float and cell.is_integer() for cell in filled)
+    if len(filled) < len(cells) and were_whole and not isinstance(default, float):
         return [cell if cell is EMPTY else int(cell) for cell in cells]
     return cells
 
@@ -226,7 +249,7 @@ def _is_scalar(value: Any) -> bool:
 
 
 def is_json(value: Any) -> bool:
-    """Return whether a configuration can hold a value as it is."""
+    """Return whether a configuration can store a value unchanged."""
     if type(value) is dict:
         return all(type(key) is str and is_json(part) for key, part in value.items())
     return all(map(is_json, value)) if type(value) is list else _is_scalar(value)
@@ -239,17 +262,17 @@ def _is_literal(value: Any) -> bool:
 
 
 def labels_of(values: Sequence[Any]) -> list[str]:
-    """Return a name for each value. Different values of one name are numbered."""
+    """Return a label for each value. Different values with the same label are numbered."""
     groups: dict[str, list[Any]] = {}
-    places = []
+    numbered_labels = []
     for value in values:
         label = shortened(_label_of(value))
         group = groups.setdefault(label, [])
         identity = repr(value) if _is_literal(value) or _is_number_or_path(value) else id(value)
         if identity not in group:
             group.append(identity)
-        places.append((label, group.index(identity) + 1))
-    return [f"{label} #{n}" if len(groups[label]) > 1 else label for label, n in places]
+        numbered_labels.append((label, group.index(identity) + 1))
+    return [f"{label} #{n}" if len(groups[label]) > 1 else label for label, n in numbered_labels]
 
 
 def _label_of(value: Any) -> str:

@@ -1,7 +1,8 @@
-"""The part of `Results` that finds the chart for `plot`, and shows the answer in a notebook.
+"""The methods of `Results` that find the chart for `plot` and display the answer in a notebook.
 
-`plot` takes one name, which may be that of a chart of the report, such as `"intervals"`, or that of a
-metric, such as `"wait"`. The chart comes first if both exist. `y="wait"` always means the metric.
+The `name` argument of `plot` is either a chart of the report, such as `"intervals"`, or a metric,
+such as `"wait"`. If both exist, the report's chart takes precedence. `y="wait"` always means the
+metric.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class ResultCharts:
-    """Makes each chart when it is asked for, since Altair is slow."""
+    """Builds each chart on demand, because Altair is slow."""
 
     name: str
     state: str
@@ -38,15 +39,15 @@ class ResultCharts:
 
     def _chart_called(self, name: str | None) -> alt.TopLevelMixin:
         names = []
-        for each, chart in self._charts():
-            if name in (None, each):
+        for chart_name, chart in self._charts():
+            if name in (None, chart_name):
                 return chart
-            names.append(each)
+            names.append(chart_name)
         metrics = self._metrics()
         if name in metrics:
             return self._chart_of(name)
-        if name is not None and (found := self._chart_without_a_file(name)) is not None:
-            return found
+        if name is not None and (unsaved_chart := self._chart_without_a_file(name)) is not None:
+            return unsaved_chart
         if not names:
             raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
         raise UserError(
@@ -61,14 +62,18 @@ class ResultCharts:
         """Return the chart that a figure describes."""
         from quorumlab.sim_core.findings.figures.draw import draw
 
-        found = self._conclude()
+        findings = self._conclude()
         history = self._history
-        if not found.is_sample:
+        if not findings.is_sample:
             raise UserError(
                 f"{self.name} has no factors to draw results over. Name one of its charts"
             )
         source = source_of(
-            found, history.results, history.ledger, self.config, lambda _: [history.results.steps]
+            findings,
+            history.results,
+            history.ledger,
+            self.config,
+            lambda _: [history.results.steps],
         )
         try:
             return draw(within(figure, self.config.comparison.where), source)
@@ -76,7 +81,7 @@ class ResultCharts:
             history.ledger.dispose()
 
     def _chart_of(self, metric: str) -> alt.TopLevelMixin:
-        """Return a metric over the factors. If there are none, return its values at each point."""
+        """Chart a metric against the factors, or at each point if there are no factors."""
         from quorumlab.sim_core.findings.charts.points import intervals
         from quorumlab.sim_core.findings.charts.theme import Colours
 
@@ -90,14 +95,17 @@ class ResultCharts:
         return intervals(finished, [metric], Colours(self._results.labels))
 
     def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
-        # A study's figure may show other points than the slice that has been loaded.
-        found = self._conclude()
-        results = self._history.results if found.figure_files else self._results
-        for _, charts in found.charts(lambda _: [results.steps]):
+        # A figure of the study may show points that the `where` filter of `load` has excluded.
+        findings = self._conclude()
+        results = self._history.results if findings.figure_files else self._results
+        for _, charts in findings.charts(lambda _: [results.steps]):
             yield from ((for_file(name, charts), chart) for name, chart in charts.items())
 
     def _chart_without_a_file(self, name: str) -> alt.TopLevelMixin | None:
-        """Return a chart such as `over_wait` for any metric. Which few have files depends on the findings."""
+        """Return a chart such as `over_wait` for any metric.
+
+        Only a few of these charts are saved as files, depending on the findings.
+        """
         from quorumlab.sim_core.findings.charts.factors import named_chart
 
         kind, _, metric = name.partition("_")
@@ -109,8 +117,10 @@ class ResultCharts:
         return named_chart(views(), name) if kind in kinds else None
 
     def _repr_html_(self) -> str:
-        """Return the answer, its picture, the warnings and the main table."""
+        """Return the answer, its chart, the warnings and the main table as HTML."""
         from quorumlab.sim_core.findings.charts.theme import render_chart
 
-        lead = next((render_chart(*each).svg for each in self._charts()), None)
-        return notebook_view(self.name, self._results.records, self._conclude(), lead)
+        first_chart = next(
+            (render_chart(*name_and_chart).svg for name_and_chart in self._charts()), None
+        )
+        return notebook_view(self.name, self._results.records, self._conclude(), first_chart)

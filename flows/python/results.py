@@ -39,33 +39,43 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Results(RunData, ResultCharts):
-    """The answer and the tables of an experiment. A notebook shows the answer with its picture.
+    """The answer, tables and charts of an experiment.
 
-    Start with `to_frame()`, which has the runs, and `means`, which has the points.
+    `run`, `optimise`, `calibrate` and `load` return this class. Start with `to_frame()`, which has
+    a row for each run, and `means`, which has a row for each point. A notebook displays the results
+    as the answer with its chart.
+
+    The examples load the experiment `"tills"`, which the example of `run` creates.
     """
 
     name: str
+    """The name of the experiment."""
     state: str
-    """`finished`, `running`, `interrupted`, or `failed` if a run has no valid result."""
+    """`finished`, `running` or `interrupted`, or `failed` if a run has no valid result."""
     folder: Path
-    """Folder of its files: plots, report, Parquet tables."""
+    """The folder with the experiment's plots, report and Parquet tables."""
     config: ExperimentConfig = field(repr=False)
+    """The configuration of the experiment."""
     runs: pd.DataFrame = field(repr=False)
-    """A row per run: label, the point's values, replicate, state, ledger head, metrics."""
+    """A row for each run: the label and values of its point, its replicate number, its state, its
+    latest hash in the ledger, and its metrics."""
     steps: pd.DataFrame = field(repr=False)
-    """A row per run and step. The last columns repeat the swept parameters under their plain names."""
+    """A row for each run and step. The last columns repeat the swept parameters without the prefix
+    `parameters.`."""
     points: pd.DataFrame = field(repr=False)
-    """A row per point and metric: n, mean, 95 % interval, standard deviation."""
+    """A row for each point and metric, with the number of runs, the mean, its 95 % confidence
+    interval and the standard deviation."""
     _results: ExperimentResults = field(repr=False)
     _conclude: Callable[[], Findings] = field(repr=False)
-    """Analyses the runs at its first call, which a reader of tables never makes."""
+    """Returns the findings. The runs are analysed on the first call, so that reading only the
+    tables costs no analysis."""
     _history: History = field(repr=False)
     _of_the_call: Sequence[str] = field(default=(), repr=False)
-    """Warnings about the call that has returned it, which `quiet` keeps off the screen."""
+    """Warnings about the call that returned these results. With `quiet`, they are not printed."""
 
     @property
     def answer(self) -> str:
-        """What the experiment has found: the question, then a line for each finding.
+        """The findings as a string: the question, followed by a line for each finding.
 
         Examples:
             >>> print(load("tills").answer)
@@ -78,10 +88,11 @@ class Results(RunData, ResultCharts):
 
     @property
     def means(self) -> pd.DataFrame:
-        """A row for each point, by its label: its parameters, and the mean of each metric.
+        """A row for each point, indexed by label, with its parameters and the mean of each metric.
 
-        If a result has the name of a swept parameter, that parameter is `parameters.NAME`. The last
-        columns have the outcomes that quorumlab has chosen for the answer, such as `max(ill)`.
+        If a result has the same name as a swept parameter, the parameter's column is
+        `parameters.NAME`. The last columns are the outcomes that quorumlab chose for the answer,
+        such as `max(queue)`.
 
         Examples:
             >>> load("tills").means.sort_values("wait")["tills"].tolist()
@@ -94,12 +105,15 @@ class Results(RunData, ResultCharts):
 
     @property
     def warnings(self) -> list[str]:
-        """What speaks against trusting the results, and what the call has warned of."""
+        """Warnings about the reliability of the results, and about the call's arguments."""
         return [*map(str, self._conclude().warnings), *self._of_the_call]
 
     @property
     def effects(self) -> pd.DataFrame:
-        """Of a sweep: a row for each metric and each factor or pair of factors, with its shape and size.
+        """The effects in a sweep, with the shape and size of each.
+
+        There is a row for each metric and each factor or pair of factors. The data frame is empty
+        if the experiment is not a sweep.
 
         Examples:
             >>> load("tills").effects.query("metric == 'wait'")[["factors", "shape"]].values.tolist()
@@ -125,25 +139,30 @@ class Results(RunData, ResultCharts):
         kind: str | None = None,
         log: str | Sequence[str] | None = None,
     ) -> alt.TopLevelMixin:
-        """Return an Altair chart, which you can change, combine and save.
+        """Return an Altair chart, which you can modify, combine and save.
 
         Args:
-            name: A metric, or a chart by the name of its file in `plots/`, such as `"intervals"`.
-                By default the chart of the answer.
-            metric: The same as `y`.
-            x: A factor, `"step"` or another outcome. Factors without a role are averaged.
-            y: An outcome, an expression, a series or a formula, or a list of them.
-            color: The factors that give each curve its colour, or `"part"`. In a heat map, the rows.
-            facet: The factor that makes panels, or two for their columns and rows.
-            where: The values of the points to draw, such as `{"loss": 0.5}`.
-            relative_to: The values of the control. Each run is divided by the control's run with
-                the same seed.
-            kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. By default what suits the
+            name: The metric to draw, or the name of a chart in the folder `plots/`, such as
+                `"intervals"`. The default is the chart of the answer.
+            metric: An alias of `y`.
+            x: The quantity on the horizontal axis: a factor, `"step"` or another outcome. The chart
+                averages over factors that no argument mentions.
+            y: The quantity to draw: an outcome, an expression, a series or a formula, or a list of
+                these.
+            color: The factor or factors that determine the colour of each curve, or `"part"`. In a
+                heat map, the factor of the rows.
+            facet: A factor that splits the chart into panels, or two factors for the columns and
+                rows of panels.
+            where: A filter on the points to draw, such as `{"tills": [2, 3]}`.
+            relative_to: The factor values of a control, such as `{"tills": 1}`. The result of each
+                run is divided by that of the control's run with the same seed.
+            kind: `"line"`, `"heatmap"`, `"box"`, `"ecdf"` or `"shares"`. The default depends on the
                 other arguments.
-            log: The logarithmic axes: `"x"`, `"y"` or `"both"`.
+            log: The axes with a logarithmic scale: `"x"`, `"y"` or `"both"`.
 
         Raises:
-            UserError: there is no such chart, metric or factor. The message lists those that there are.
+            UserError: The chart, metric or factor does not exist. The message lists the valid
+                names.
 
         Examples:
             >>> chart = load("tills").plot("wait").properties(title="Three tills are enough")
@@ -162,29 +181,34 @@ class Results(RunData, ResultCharts):
         if not (metric or y or fields or slices):
             return for_caller(self._chart_called(name))
         given = (
-            each if isinstance(each, str) else tuple(each) for each in (name, metric, y) if each
+            argument if isinstance(argument, str) else tuple(argument)
+            for argument in (name, metric, y)
+            if argument
         )
-        named = list(dict.fromkeys(given))
-        if len(named) > 1:
+        distinct_names = list(dict.fromkeys(given))
+        if len(distinct_names) > 1:
             raise UserError(
-                f"plot draws one metric or chart, but got {listed(list(map(str, named)))}. To put charts side by "
+                f"plot draws one metric or chart, but got {listed(list(map(str, distinct_names)))}. To put charts side by "
                 "side, join them with |"
             )
-        figure = validated(Figure, {**fields, **slices, "y": next(iter(named), None)})
+        figure = validated(Figure, {**fields, **slices, "y": next(iter(distinct_names), None)})
         if not (fields or slices) and len(figure.y) == 1 and figure.y[0] in self._metrics():
             return for_caller(self._chart_of(figure.y[0]))
         return for_caller(self._drawn(figure))
 
     @property
     def trials(self) -> pd.DataFrame:
-        """Of a search: a row for each trial, with its settings, its means, and whether it is the best."""
+        """The trials of a search, each with its settings, its means and whether it is the best."""
         import pandas as pd
 
         return pd.DataFrame(self._analysis("optimisation", "a search").rows()).set_index("label")
 
     @property
     def sensitivity(self) -> pd.DataFrame:
-        """Of a Saltelli or Morris design: a row for each metric and factor, with 95 % intervals."""
+        """The sensitivity indices of a Saltelli or Morris design.
+
+        There is a row for each metric and factor, with 95 % intervals.
+        """
         import pandas as pd
 
         kind = "a finished experiment with design=saltelli or design=morris"
@@ -192,21 +216,25 @@ class Results(RunData, ResultCharts):
 
     @property
     def posterior(self) -> pd.DataFrame:
-        """Of a calibration: equally weighted draws, with a column for each key."""
+        """Equally weighted draws from a calibration's posterior, with a column per fitted key."""
         import pandas as pd
 
         return pd.DataFrame(self._fit().posterior)
 
     @property
     def estimates(self) -> pd.DataFrame:
-        """Of a calibration: a row for each key, with mean, sd, median and 95 % interval."""
+        """The mean, standard deviation, median and 95 % interval of each key in a calibration."""
         import pandas as pd
 
         return pd.DataFrame(self._fit().estimates).set_index("key")
 
     @property
     def predictions(self) -> pd.DataFrame:
-        """Of a calibration: a row for each observation, with percentiles of what fresh runs predict."""
+        """The predictions of a calibration.
+
+        There is a row for each observation, with percentiles of the values that new runs of the
+        fitted model predict.
+        """
         import pandas as pd
 
         return pd.DataFrame(self._fit().predictions)
@@ -216,10 +244,10 @@ class Results(RunData, ResultCharts):
         return fit
 
     def _analysis(self, name: str, kind: str) -> Any:
-        found = self._conclude().analyses.get(name)
-        if found is None:
+        analysis = self._conclude().analyses.get(name)
+        if analysis is None:
             raise UserError(f"{self.name} is not {kind}")
-        return found
+        return analysis
 
     def compare(
         self,
@@ -231,22 +259,28 @@ class Results(RunData, ResultCharts):
         smallest_effect: float | None = None,
         group: str | None = None,
     ) -> pd.DataFrame:
-        """Return a row per point and metric: difference from a baseline, interval, p, verdict.
+        """Compare each point with a baseline, or with the same point of earlier results.
+
+        The returned data frame has a row for each point and metric, with the difference, its
+        confidence interval, the p-value and a verdict.
 
         Args:
-            baseline: Label of a point; by default the configuration's, or the first. Other
-                results are taken as `against`.
-            against: Earlier results of the same workspace, or their name. Each point is then compared
-                with the same point there, and `attrs["sentence"]` has the answer in words.
-            metrics: Metrics or expressions such as `"max(ill)"`; by default the configuration's,
-                or the main ones.
-            alpha: Family-wise error rate; by default the configuration's.
-            smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
-            group: A column of a table. Metrics such as `"money.mean"` are then compared within
-                each of its values.
+            baseline: The label of the point to compare with. The default is the configured
+                baseline, or else the first point. If you pass `Results` here, they are used as
+                `against`.
+            against: Earlier results from the same workspace, or the name of their experiment. Each
+                point is then compared with the same point of that experiment, and
+                `attrs["sentence"]` of the data frame states the answer in words.
+            metrics: The metrics or expressions to compare, such as `"max(queue)"`. The default is
+                the configured metrics, or else the main metrics.
+            alpha: The family-wise error rate. The default comes from the configuration.
+            smallest_effect: The smallest difference that matters, as a fraction of the baseline's
+                mean. For example, 0.05 means 5 %.
+            group: A column of one of the model's tables. Metrics such as `"money.mean"` are then
+                compared separately for each value in that column.
 
         Raises:
-            UserError: there is no such point or metric, or nothing to compare.
+            UserError: The point or metric does not exist, or there is nothing to compare.
 
         Examples:
             >>> load("tills").compare("tills-2", metrics=["wait"])[["point", "verdict"]]
@@ -263,7 +297,10 @@ class Results(RunData, ResultCharts):
             from quorumlab.flows.python.compare_results import changes_frame
 
             if baseline is not None:
-                raise UserError("against compares each point with its old self. Leave out baseline")
+                raise UserError(
+                    "against compares each point with the same point of the earlier results. "
+                    "Leave out baseline"
+                )
             return changes_frame(
                 self.folder.parents[1],
                 self._in_this_workspace(against) if isinstance(against, Results) else against,
@@ -286,26 +323,30 @@ class Results(RunData, ResultCharts):
         return pd.DataFrame(report.rows())
 
     def _in_this_workspace(self, other: Results) -> Experiment:
-        ours = self.folder.parents[1]
-        theirs = other.folder.parents[1]
-        if ours.resolve() != theirs.resolve():
+        workspace = self.folder.parents[1]
+        other_workspace = other.folder.parents[1]
+        if workspace.resolve() != other_workspace.resolve():
             raise UserError(
-                f"{self.name} is in the workspace {ours}, and {other.name} in {theirs}. "
+                f"{self.name} is in the workspace {workspace}, and {other.name} in {other_workspace}. "
                 "To compare them, run both with the same workspace=..."
             )
         return other._history.experiment
 
     def best(self, metric: str, *, alpha: float | None = None) -> pd.DataFrame:
-        """Return a row per point, best mean first. Column `can_be_best` marks the possible winners.
+        """Rank the points by a metric, and return a row for each point, the best mean first.
 
-        `attrs["sentence"]` has the answer in words, and `attrs["effects"]` the effects of the factors.
+        The column `can_be_best` marks the points that cannot be ruled out as the best.
+        `attrs["sentence"]` of the data frame states the answer in words, and `attrs["effects"]`
+        describes the effects of the factors.
 
         Args:
-            metric: A metric or expression, with `:higher` or `:lower` unless the model declares it.
-            alpha: Probability of ruling out the best point; by default 0.05.
+            metric: The metric or expression to rank by. Append `:higher` or `:lower` to say which
+                direction is better, unless the model declares the direction.
+            alpha: The accepted probability of ruling out the point that is truly best. The default
+                is 0.05.
 
         Raises:
-            UserError: there is no such metric, it has no direction, or there are too few points.
+            UserError: The metric does not exist or has no direction, or there are too few points.
 
         Examples:
             >>> load("tills").best("wait:lower").query("can_be_best")["label"].tolist()
@@ -338,7 +379,21 @@ class Results(RunData, ResultCharts):
         smallest_effect: float | None = None,
         percentiles: Sequence[float] = (),
     ) -> Report:
-        """Return the comparison as an object with its sentences. The arguments are those of `compare`.
+        """Return the comparison with a baseline as a `Report`, which describes it in sentences.
+
+        Args:
+            baseline: The label of the point to compare with. The default is the configured
+                baseline, or else the first point.
+            metrics: The metrics or expressions to compare, such as `"max(queue)"`. The default is
+                the configured metrics, or else the main metrics.
+            alpha: The family-wise error rate. The default comes from the configuration.
+            smallest_effect: The smallest difference that matters, as a fraction of the baseline's
+                mean.
+            percentiles: The percentiles across runs to include, as numbers between 0 and 100. The
+                default comes from the configuration.
+
+        Raises:
+            UserError: The point or metric does not exist, or there is nothing to compare.
 
         Examples:
             >>> load("tills").report(metrics=["wait"]).comparisons[0].sentence
@@ -356,25 +411,29 @@ class Results(RunData, ResultCharts):
             alpha=alpha or question.alpha,
             tradeoff=None if metrics else question.tradeoff,
         )
-        so_far = self._history
-        if directed(metrics).keys() - metric_names(so_far.records):
+        history = self._history
+        if directed(metrics).keys() - metric_names(history.records):
             with opened(self.folder.parents[1]) as (_, ledger):
-                so_far = so_far.with_records(with_expressions(ledger, so_far.records, metrics))
-                expect_named(ledger, so_far.records, metrics)
+                history = history.with_records(with_expressions(ledger, history.records, metrics))
+                expect_named(ledger, history.records, metrics)
         question = replace(question, percentiles=tuple(percentiles) or question.percentiles)
-        report = questions_of(self.config).answer(so_far, question).comparison
+        report = questions_of(self.config).answer(history, question).comparison
         assert report is not None
         return report
 
     def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
-        """Return a row per metric, point and percentile across runs, with its confidence interval.
+        """Return percentiles of metrics across runs, with their confidence intervals.
+
+        The data frame has a row for each metric, point and percentile.
 
         Args:
-            levels: Numbers between 0 and 100; by default the median.
-            metrics: Metrics or expressions; by default the configuration's, or the main ones.
+            levels: The percentiles to compute, as numbers between 0 and 100. The default is the
+                median.
+            metrics: The metrics or expressions to summarise. The default is the configured metrics,
+                or else the main metrics.
 
         Raises:
-            UserError: there is no such metric, or a level is out of range.
+            UserError: A metric does not exist, or a level is out of range.
 
         Examples:
             >>> load("tills").percentiles(90, metrics=["wait"])["value"].is_monotonic_decreasing
@@ -382,18 +441,26 @@ class Results(RunData, ResultCharts):
         """
         import pandas as pd
 
-        asked = validated(ComparisonConfig, {"percentiles": levels or (50,)}).percentiles
-        return pd.DataFrame(self.report(metrics=metrics, percentiles=asked).percentiles)
+        valid_levels = validated(ComparisonConfig, {"percentiles": levels or (50,)}).percentiles
+        return pd.DataFrame(self.report(metrics=metrics, percentiles=valid_levels).percentiles)
 
     def bands(self, series: str, baseline: str | None = None) -> pd.DataFrame:
-        """Return a row per point and step: percentiles of the runs, and the difference from a baseline.
+        """Return the percentiles of a series at each step, and its difference from a baseline.
 
-        `low` and `high` enclose the mean `difference` at all steps at once, with 95 % confidence.
-        Beyond 1,000 steps, or fewer with over 5,000 runs, each run is first averaged over spans of
-        steps, and `step` is the middle of a span.
+        The data frame has a row for each point and step. The columns `p2.5` to `p97.5` are
+        percentiles across runs. `low` and `high` form a 95 % confidence band for the mean
+        `difference`, which holds at all steps simultaneously.
+
+        If there are more than 1,000 steps, each run is first averaged over spans of steps, and
+        `step` is the middle of a span. With more than 5,000 runs, this limit on the steps is lower.
+
+        Args:
+            series: The name of a metric that has a value at each step, such as `"queue"`.
+            baseline: The label of the point to compare with. The default is the configured
+                baseline, or else the first point.
 
         Raises:
-            UserError: there is no such series or point.
+            UserError: The series or the point does not exist.
 
         Examples:
             >>> end = load("tills").bands("queue").query("step == 119").set_index("label")
@@ -411,16 +478,18 @@ class Results(RunData, ResultCharts):
         runs = [record for record in self._results.records if record.state == "finished"]
         with opened(self.folder.parents[1]) as (_, ledger):
             expect_known("series", [series], list(stored_series(ledger, runs)))
-            found = read_bands(
+            series_bands = read_bands(
                 ledger, runs, series, baseline, settings.alpha, self.config.output.time
             )
-        if found is None:
+        if series_bands is None:
             raise UserError(f"{series} has only one step. For its spread, use percentiles()")
         parts = []
-        for label, values in found.percentiles.items():
+        for label, values in series_bands.percentiles.items():
             columns = {f"p{level:g}": row for level, row in zip(LEVELS, values, strict=True)}
-            band = found.differences.get(label)
+            band = series_bands.differences.get(label)
             if band:
                 columns |= {"difference": band.mean, "low": band.low, "high": band.high}
-            parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
+            parts.append(
+                pd.DataFrame({"label": label, "step": series_bands.steps.astype(int), **columns})
+            )
         return pd.concat(parts, ignore_index=True)

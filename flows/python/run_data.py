@@ -1,4 +1,4 @@
-"""The part of `Results` that reads what single runs have left: tables, files and alerts."""
+"""The methods of `Results` that read the tables, files and alerts of individual runs."""
 
 from __future__ import annotations
 
@@ -19,17 +19,18 @@ if TYPE_CHECKING:
 
 
 class RunData:
-    """Reads from the workspace at each call, since this data can be large."""
+    """Reads the data of runs from the workspace on each call, because the data can be large."""
 
     folder: Path
     _results: ExperimentResults
 
     def to_frame(self) -> pd.DataFrame:
-        """Return a row for each finished run, with its parameters and results under their own names.
+        """Return a data frame with a row for each finished run, with its parameters and results.
 
-        These are the rows of Mesa's `batch_run`: a model that collects its agents has a row for each,
-        and `collect.every` adds rows for earlier steps. If a result has the name of a swept parameter,
-        that parameter is `parameters.NAME`.
+        The rows are the same as those of Mesa's `batch_run`. If the model collects data on its
+        agents, there is a row for each agent, and `collect.every` adds rows for earlier steps.
+        Columns are named after the parameters and results. If a result has the same name as a swept
+        parameter, the parameter's column is `parameters.NAME`.
 
         Examples:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()
@@ -47,16 +48,19 @@ class RunData:
         points: Sequence[str] | None = None,
         steps: Iterable[float] | float | None = None,
     ) -> pd.DataFrame:
-        """Return a table of all finished runs, with `label`, the swept parameters and `replicate`.
+        """Return one of the model's tables, concatenated over all finished runs.
+
+        The columns `label` and `replicate` and the swept parameters identify the run of each row.
 
         Args:
             name: `"agents"`, `"model"`, or the name of a table that the model fills or returns.
-            columns: Those to read; by default all.
-            points: Labels of the points to read; by default all.
-            steps: Those to read, as the model numbers them. -1 is the last one of each run.
+            columns: The columns to read. The default is all columns.
+            points: The labels of the points to read. The default is all points.
+            steps: The step or steps to read, as the model numbers them. -1 means the last step of
+                each run. The default is all steps.
 
         Raises:
-            UserError: there is no such table, column or point.
+            UserError: The table, a column or a point does not exist.
 
         Examples:
             >>> hours = load("tills").table("hours", points=["tills-2"])
@@ -65,38 +69,46 @@ class RunData:
         """
         from quorumlab.sim_core.analysis.run_tables import RunTables
 
-        columns, points = ([each] if isinstance(each, str) else each for each in (columns, points))
+        columns, points = (
+            [names] if isinstance(names, str) else names for names in (columns, points)
+        )
         expect_known("point", points or (), self._results.labels)
         tables = RunTables(self.folder.parents[1], self._results.records, name)
-        n = sum(points is None or run.label in points for run in tables.lacking)
-        if n:
+        n_without_table = sum(points is None or run.label in points for run in tables.lacking)
+        if n_without_table:
             warn(
-                f"{n:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
+                f"{n_without_table:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
                 "run them again with fresh=true",
                 stacklevel=2,
             )
-        chosen = None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
-        return tables.frame(columns, points, chosen)
+        step_list = (
+            None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
+        )
+        return tables.frame(columns, points, step_list)
 
     @property
     def agents(self) -> pd.DataFrame:
-        """A row per run, step and agent: short for `table("agents")`. Each access reads it anew."""
+        """A row for each run, step and agent.
+
+        This is short for `table("agents")`. Each access reads the table from disk again.
+        """
         return self.table("agents")
 
     def files(self, run_id: str) -> dict[str, Path]:
-        """Return what a run of your own model printed and wrote, and its tables, by name.
+        """Return the paths of a run's printed output, written files and tables, by name.
 
-        A failed run also has `failure.txt`, with its error and stack.
+        This applies to your own models. A failed run also has `failure.txt`, with its exception and
+        traceback.
 
         Args:
-            run_id: The run, as in column `run_id` of `runs`.
+            run_id: The ID of the run, from the column `run_id` of `runs`.
 
         Raises:
-            UserError: there is no such run.
+            UserError: The run does not exist.
 
         Examples:
-            >>> done = load("tills")
-            >>> done.files(done.runs["run_id"][0])["printed.txt"].read_text().strip()
+            >>> results = load("tills")
+            >>> results.files(results.runs["run_id"][0])["printed.txt"].read_text().strip()
             'closing time'
         """
         run = self._run(run_id)
@@ -111,21 +123,25 @@ class RunData:
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
     ) -> pd.DataFrame:
-        """Return up to 100 source addresses with at least 10 alerts, most alerts first.
+        """Return the source addresses with the most alerts in a run of the built-in network model.
+
+        The data frame lists up to 100 addresses with at least 10 alerts each, in descending order
+        of alerts.
 
         Args:
-            run_id: The run, as in column `run_id` of `runs`.
-            first_step: First step to include.
-            last_step: Last step to include; by default the last step of the run.
+            run_id: The ID of the run, from the column `run_id` of `runs`.
+            first_step: The first step to include.
+            last_step: The last step to include. The default is the last step of the run.
 
         Raises:
-            UserError: there is no such run, or it keeps no alerts. `ledger.detail=alerts` keeps them.
+            UserError: The run does not exist, or did not store its alerts. To store them, set
+                `ledger.detail=alerts`.
 
         Examples:
             >>> from quorumlab import run
             >>> small = "simulation.nodes=10", "simulation.steps=60", "experiment.replicates=1"
-            >>> done = run(*small, "ledger.detail=alerts", quiet=True)
-            >>> print(done.top_sources(done.runs["run_id"][0])["alerts"].min() >= 10)
+            >>> results = run(*small, "ledger.detail=alerts", quiet=True)
+            >>> print(results.top_sources(results.runs["run_id"][0])["alerts"].min() >= 10)
             True
         """
         import pandas as pd
@@ -133,5 +149,7 @@ class RunData:
         run = self._run(run_id)
         last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
         with opened(self.folder.parents[1]) as (_, ledger):
-            found = top_sources(ledger, run_id, run.attempt, first_step=first_step, last_step=last)
-        return pd.DataFrame(found, columns=Source._fields)
+            sources = top_sources(
+                ledger, run_id, run.attempt, first_step=first_step, last_step=last
+            )
+        return pd.DataFrame(sources, columns=Source._fields)

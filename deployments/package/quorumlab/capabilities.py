@@ -1,4 +1,7 @@
-"""Optional capabilities of a plug-in model. To offer one, inherit from it as well as from `Model`."""
+"""Optional capabilities of a plug-in model.
+
+To provide a capability, inherit from its class as well as from `Model`.
+"""
 
 from __future__ import annotations
 

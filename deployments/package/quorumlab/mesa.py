@@ -1,6 +1,7 @@
-"""The threat model for Mesa.
+"""The built-in network model, for use with Mesa.
 
-`AnomalyModel` has real agents, which you can subclass. `NetworkModel` is a view of the fast engine.
+`AnomalyModel` is written with Mesa agents, which you can subclass. `NetworkModel` is a Mesa view of
+the fast implementation of the same model.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ _HOMES = {
     "NodeAgent": "adapter.mesa_view",
     "Proposal": "agents.ledger",
 }
-"""Each name is imported on first use, so that neither model loads the other or its libraries."""
+"""The module that defines each name. Names are imported on first use, so that using one model does
+not load the other model or its libraries."""
 
 
 def __getattr__(name: str) -> Any:

@@ -1,4 +1,4 @@
-"""The parts of the built-in model, for plug-ins that add a detector, an adversary or a traffic source."""
+"""Components of the built-in model, for plug-ins that add detectors, adversaries or traffic."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The stages of an experiment as Prefect tasks, for flows of your own."""
+"""The stages of an experiment as Prefect tasks, for use in your own flows."""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
-"""Find the functions behind an object, and describe what each does.
+"""Find the functions that an object wraps, and reduce functions to comparable instructions.
 
-A function in memory has no source, only a code object. Code objects differ as soon as a line has moved,
-so `instructions` reduces one to its operations and their arguments. Jumps count instructions instead of
-bytes, and operations without an effect are dropped, since they depend on how the source was laid out.
+A function in memory has no source, only a code object. Two code objects differ as soon as a line
+has moved, so `instructions` reduces a code object to its operations and their arguments. Jump
+targets are counted in instructions instead of bytes. Operations without an effect are dropped,
+since they depend on the layout of the source.
 """
 
 from __future__ import annotations
@@ -17,18 +18,22 @@ from typing import Any
 
 WITHOUT_EFFECT = {"NOP", "NOT_TAKEN", "EXTENDED_ARG", "PUSH_NULL", "COPY_FREE_VARS"}
 SYNONYMS = {"LOAD_METHOD": "LOAD_ATTR"}
-"""%autoreload compiles a function without its module's imports, which changes how it calls them."""
+"""Operations that count as equal. %autoreload compiles a function without the imports of its
+module, which changes the operation that calls the functions of an imported module."""
 WRAPPED = ("__wrapped__", "py_func", "pyfunc", "func")
 
 
 def instructions(code: CodeType) -> list[object]:
-    """Return what a code object does, whatever its file and lines."""
+    """Return the instructions of a code object, independent of its file and line numbers."""
     bytecode: Any = dis.Bytecode(code)
     steps = [
-        part for step in bytecode if step.opname not in WITHOUT_EFFECT for part in _parts(step)
+        part
+        for step in bytecode
+        if step.opname not in WITHOUT_EFFECT
+        for part in _split_combined(step)
     ]
     offsets = [step.offset for step in steps]
-    found: list[object] = [inspect.getargs(code), code.co_argcount, code.co_posonlyargcount]
+    normalised: list[object] = [inspect.getargs(code), code.co_argcount, code.co_posonlyargcount]
     for step in steps:
         if step.opcode in dis.hasconst:
             argument = _constant(code.co_consts[step.arg])
@@ -37,19 +42,21 @@ def instructions(code: CodeType) -> list[object]:
         else:
             argument = step.argval
         if step.opname == "STORE_NAME" and argument in ("__firstlineno__", "__doc__"):
-            # Drop the constant that was loaded for it: a line number or a docstring changes
-            # nothing.
-            found.pop()
+            # Drop the constant that was just loaded, because a line number or a docstring does not
+            # affect behaviour.
+            normalised.pop()
         else:
-            found.append((SYNONYMS.get(step.opname, step.opname), argument))
+            normalised.append((SYNONYMS.get(step.opname, step.opname), argument))
     handlers = (
-        at for each in bytecode.exception_entries for at in (each.start, each.end, each.target)
+        offset
+        for entry in bytecode.exception_entries
+        for offset in (entry.start, entry.end, entry.target)
     )
-    return [*found, *(bisect_left(offsets, at) for at in handlers)]
+    return [*normalised, *(bisect_left(offsets, offset) for offset in handlers)]
 
 
-def _parts(step: Any) -> list[Any]:
-    """From 3.13 on, Python joins two uses of local variables if they are on one line."""
+def _split_combined(step: Any) -> list[Any]:
+    """Split an instruction that Python 3.13+ combines from two accesses to local variables."""
     names = re.findall("(?:LOAD|STORE)_FAST", step.opname)
     if not names:
         return [step]
@@ -83,7 +90,7 @@ def functions_in(value: object) -> list[FunctionType]:
             inner = [inspect.getattr_static(layer, name, None) for name in WRAPPED]
         if isinstance(layer, FunctionType):
             inner += [cell.cell_contents for cell in layer.__closure__ or () if cell != CellType()]
-        for each in filter(callable, inner):
-            if not isinstance(each, type) and not any(each is seen for seen in layers):
-                layers.append(each)  # the list is the queue
+        for wrapped in filter(callable, inner):
+            if not isinstance(wrapped, type) and not any(wrapped is seen for seen in layers):
+                layers.append(wrapped)  # the outer loop visits it later
     return [layer for layer in layers if isinstance(layer, FunctionType)]

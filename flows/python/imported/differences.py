@@ -1,15 +1,19 @@
-"""Find where a module in memory is not what an import of its file would give.
+"""Find differences between a module in memory and the result of importing its file again.
 
-Python keeps no copy of the source that it has imported. So `difference` has three kinds of evidence:
+Python keeps no copy of the source that it has imported. So `difference` uses three kinds of
+evidence:
 
-1. What the file defines once and for all is compared with the module: the instructions of functions,
-   and literal constants and defaults. This gives "RATE is 2 in memory, but 3 in the file".
-2. An edit of a computed value, such as `RATE = load("a.csv")`, shows only against the .pyc file that the
-   import has written.
-3. Without such a file, it shows against what an earlier call has seen of the same import.
+1. Names that the file defines exactly once are compared with the module: the instructions of
+   functions, and literal constants and defaults. This gives messages such as "RATE is 2 in memory,
+   but 3 in the file".
+2. An edit of a computed value, such as `RATE = load("a.csv")`, can only be detected by comparing
+   the source with the .pyc file that the import wrote.
+3. If there is no .pyc file, the source is compared with the instructions that an earlier call
+   recorded for the same import.
 
-A name that is assigned twice, or by a function, is not compared. Nor is a list that the module may
-change. Their values differ from the file after any use of the model, so a correct call would be refused.
+A name that is assigned twice, or inside a function, is not compared. Nor is a list that the module
+may modify. Such values differ from the file after any use of the model, so comparing them would
+reject correct calls.
 """
 
 from __future__ import annotations
@@ -34,19 +38,25 @@ from quorumlab.flows.python.imported.sources import (
 
 LITERALS = (bool, int, float, str, tuple, list, dict, set)
 _seen: dict[str, tuple[object, list[object]]] = {}
-"""By module: its specification, which each import makes anew, and its instructions when it was checked."""
+"""For each checked module: its `__spec__`, which every import creates again, and its instructions
+at the time of the check."""
 
 
 def difference(source: Source, variables: set[str]) -> str | None:
-    """Return the first difference between a module and its file, in words. See `variables_of`."""
+    """Describe the first difference between a module and its file, or return None.
+
+    Args:
+        source: The module and its file.
+        variables: The names not to compare, as from `variables_of`.
+    """
     module = source.module
     code = instructions(source.code)
-    found = next(_differences(source, source.tree.body, module, variables), None)
-    if found:
-        return found
-    spec, before = _seen.get(module.__name__, (None, code))
+    description = next(_differences(source, source.tree.body, module, variables), None)
+    if description:
+        return description
+    spec, earlier_code = _seen.get(module.__name__, (None, code))
     is_same_import = spec is not None and spec is module.__spec__ and not has_autoreload()
-    if (is_same_import and before != code) or (
+    if (is_same_import and earlier_code != code) or (
         _is_cache_from_import(source) and has_other_cache(source)
     ):
         return "the file has changed since it was imported"
@@ -55,7 +65,10 @@ def difference(source: Source, variables: set[str]) -> str | None:
 
 
 def variables_of(sources: Sequence[Source]) -> set[str]:
-    """Return the global names and attributes that code assigns, so that no file tells their values."""
+    """Return the attribute names that the code assigns, and the names that it declares `global`.
+
+    The current values of these names cannot be determined from the files.
+    """
     nodes = [node for source in sources for node in ast.walk(source.tree)]
     stored = (n for n in nodes if isinstance(n, ast.Attribute) and isinstance(n.ctx, ast.Store))
     shared = (name for node in nodes if isinstance(node, ast.Global) for name in node.names)
@@ -63,7 +76,7 @@ def variables_of(sources: Sequence[Source]) -> set[str]:
 
 
 def has_other_cache(source: Source) -> bool:
-    """Return whether a module's .pyc file has other code than its source."""
+    """Return whether the code in a module's .pyc file differs from its source."""
     cached = source.cached_code()
     return (
         cached is not None
@@ -73,7 +86,7 @@ def has_other_cache(source: Source) -> bool:
 
 
 def _is_cache_from_import(source: Source) -> bool:
-    """Return whether the .pyc file is no older than the import. It then shows edits of any kind."""
+    """Return whether the .pyc file is at least as new as the import, and so reveals any edit."""
     cache = source.cache()
     is_written = (
         not sys.dont_write_bytecode and not has_autoreload() and _is_compiled_as_usual(source)
@@ -90,7 +103,7 @@ def _is_compiled_as_usual(source: Source) -> bool:
 def _differences(
     source: Source, body: list[ast.stmt], owner: Any, variables: set[str], prefix: str = ""
 ) -> Iterator[str]:
-    """Compare what the statements of a module or class define once and for all."""
+    """Yield the differences in the names that a module or class body defines exactly once."""
     n_bindings = Counter(name for node in body for name in names_bound_by(node))
     for node in body:
         for name in names_bound_by(node):
@@ -100,59 +113,75 @@ def _differences(
                 if isinstance(node, DEFINITIONS) and not name.startswith("__"):
                     yield f"{prefix}{name} is in the file, but not in memory"
                 continue
-            found = vars(owner)[name]
+            in_memory = vars(owner)[name]
             match node:
-                case ast.ClassDef() if isinstance(found, type):
-                    yield from _differences(source, node.body, found, variables, f"{prefix}{name}.")
+                case ast.ClassDef() if isinstance(in_memory, type):
+                    yield from _differences(
+                        source, node.body, in_memory, variables, f"{prefix}{name}."
+                    )
                 case ast.FunctionDef():
-                    yield from _of_function(source, node, found, prefix + name)
+                    yield from _function_differences(source, node, in_memory, prefix + name)
                 case ast.Assign(targets=[ast.Name()]) | ast.AnnAssign():
-                    yield from _of_literal(source, prefix + name, node.value, found)
+                    yield from _literal_differences(source, prefix + name, node.value, in_memory)
 
 
-def _of_function(source: Source, node: ast.FunctionDef, found: object, name: str) -> Iterator[str]:
-    own = [
-        each
-        for each in functions_in(found)
-        if (each.__globals__.get("__name__"), each.__code__.co_name)
+def _function_differences(
+    source: Source, node: ast.FunctionDef, in_memory: object, name: str
+) -> Iterator[str]:
+    matching = [
+        function
+        for function in functions_in(in_memory)
+        if (function.__globals__.get("__name__"), function.__code__.co_name)
         == (source.module.__name__, node.name)
     ]
-    if not own and not node.decorator_list and "." not in name:  # a base class can wrap methods
+    if (
+        not matching and not node.decorator_list and "." not in name
+    ):  # a base class can wrap methods
         yield f"{name} is something else in memory than in the file"
-    if len(own) != 1:
+    if len(matching) != 1:
         return
     written = (code for code in codes_in(source.code) if code.co_qualname == name)
-    if _is_compiled_as_usual(source) and instructions(own[0].__code__) not in map(
+    if _is_compiled_as_usual(source) and instructions(matching[0].__code__) not in map(
         instructions, written
     ):
         yield f"{name} has other code in memory than in the file"
-    given = node.args
+    arguments = node.args
     defaults = [
-        *zip(reversed(given.posonlyargs + given.args), reversed(given.defaults), strict=False),
-        *zip(given.kwonlyargs, given.kw_defaults, strict=True),
+        *zip(
+            reversed(arguments.posonlyargs + arguments.args),
+            reversed(arguments.defaults),
+            strict=False,
+        ),
+        *zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True),
     ]
-    present = inspect.signature(own[0], follow_wrapped=False).parameters
-    for key, value in ((each.arg, value) for each, value in defaults if each.arg in present):
-        yield from _of_literal(
-            source, f"the default of {key} in {name}", value, present[key].default
+    parameters = inspect.signature(matching[0], follow_wrapped=False).parameters
+    for key, value in (
+        (argument.arg, value) for argument, value in defaults if argument.arg in parameters
+    ):
+        yield from _literal_differences(
+            source, f"the default of {key} in {name}", value, parameters[key].default
         )
 
 
-def _of_literal(source: Source, name: str, node: ast.expr | None, found: object) -> Iterator[str]:
+def _literal_differences(
+    source: Source, name: str, node: ast.expr | None, in_memory: object
+) -> Iterator[str]:
     try:
         written = ast.literal_eval(node or "")
-    except (ValueError, TypeError, SyntaxError):  # only executing the file would tell
+    except (ValueError, TypeError, SyntaxError):  # the value is computed, not a literal
         return
-    if type(found) not in LITERALS:  # an enum, for instance, stores something else
+    if type(in_memory) not in LITERALS:  # an enum, for instance, stores something else
         return
     if isinstance(written, list | dict | set) and (not written or _may_change(source, node)):
         return
-    if repr(written) != repr(found) and not (isinstance(found, set) and written == found):
-        yield f"{name} is {reprlib.repr(found)} in memory, but {reprlib.repr(written)} in the file"
+    if repr(written) != repr(in_memory) and not (
+        isinstance(in_memory, set) and written == in_memory
+    ):
+        yield f"{name} is {reprlib.repr(in_memory)} in memory, but {reprlib.repr(written)} in the file"
 
 
 def _may_change(source: Source, value: ast.expr | None) -> bool:
-    """Return whether the file does anything with a list or a table but to look up its items."""
+    """Return whether the file uses a list, dictionary or set other than to look up items."""
     parents = {part: node for node in ast.walk(source.tree) for part in ast.iter_child_nodes(node)}
     names = set(names_bound_by(parents[value])) if value else set()
     for use in parents:

@@ -23,17 +23,17 @@ PYC_HEADER_BYTES = 16
 
 
 class Source:
-    """The file of an imported module as it is now.
+    """The current contents of an imported module's file.
 
     Raises:
-        ConfigurationError: it cannot be read or compiled.
+        ConfigurationError: The file cannot be read or compiled.
     """
 
     def __init__(self, module: ModuleType) -> None:
         self.module = module
         self.path = Path(os.path.normpath(Path(file_of(module)).absolute()))
         try:
-            with warnings.catch_warnings(action="ignore"):  # the import has shown them
+            with warnings.catch_warnings(action="ignore"):  # already shown by the import
                 self.tree = ast.parse(self.path.read_bytes(), self.path)
                 self.code = compile(self.tree, self.path, "exec", dont_inherit=True)
         except (OSError, SyntaxError, ValueError) as error:
@@ -44,7 +44,7 @@ class Source:
         guards = _RemoveGuarded()
         guards.visit(self.tree)
         self.guarded_lines = guards.lines
-        """Lines that only run in a script. `tree` is without them."""
+        """The lines under `if __name__ == "__main__":`. They are removed from `tree`."""
 
     def origin_of(self, node: ast.ImportFrom) -> str:
         """Return the full name of the module from which a statement imports."""
@@ -57,7 +57,7 @@ class Source:
         )
 
     def imports(self) -> Iterator[str]:
-        """Yield the names that may be modules which this one imports."""
+        """Yield the dotted names that this file imports. Not all of them are modules."""
         for node in ast.walk(self.tree):
             if isinstance(node, ast.Import):
                 yield from (alias.name for alias in node.names)
@@ -75,12 +75,15 @@ class Source:
         content = cache.read_bytes() if cache else b""
         if not content.startswith(MAGIC_NUMBER):
             return None
-        # The import has executed this very file.
+        # Loading is safe, because the import has already executed this file.
         code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302
         return code
 
     def is_cache_trusted(self) -> bool:
-        """Return whether Python would import the .pyc file. It compares only seconds and sizes."""
+        """Return whether Python would import the .pyc file instead of the source.
+
+        Python compares only the source's size and its modification time in whole seconds.
+        """
         cache = self.cache()
         status = self.path.stat()
         stamp = b"".join(
@@ -101,7 +104,7 @@ class _RemoveGuarded(ast.NodeTransformer):
 
 
 def is_guard(node: ast.AST) -> TypeGuard[ast.If]:
-    """Return whether a statement is `if __name__ == "__main__":`, perhaps with further conditions."""
+    """Return whether a statement is `if __name__ == "__main__":`, possibly with `and` clauses."""
     if not isinstance(node, ast.If):
         return False
     test = node.test
@@ -110,24 +113,26 @@ def is_guard(node: ast.AST) -> TypeGuard[ast.If]:
 
 
 def file_of(module: object) -> str:
-    """Return the file of a module; empty if it has none."""
+    """Return the path of a module's file, or an empty string if it has none."""
     return getattr(module, "__dict__", {}).get("__file__") or ""
 
 
 def is_own(module: ModuleType) -> bool:
-    """Return whether a module is a Python file of the user's that can be imported."""
+    """Return whether a module is an importable Python file of the user, rather than a library."""
     file = file_of(module)
     is_excepted = module.__name__.split(".")[0] in ("quorumlab", "__main__")
     return file.endswith(".py") and is_own_file(file) and not is_excepted
 
 
 def sources_of(home: ModuleType) -> list[Source]:
-    """Return a module after the user's modules that it imports, in an order fit for reloading.
+    """Return the sources of a module and of the user's modules that it imports, recursively.
+
+    Each module comes after its imports, so the modules can be reloaded in this order.
 
     Raises:
-        ConfigurationError: a file cannot be read or compiled.
+        ConfigurationError: A file cannot be read or compiled.
     """
-    found = []
+    sources = []
     seen = {home}
 
     def visit(module: ModuleType) -> None:
@@ -139,10 +144,10 @@ def sources_of(home: ModuleType) -> list[Source]:
                 if other is not None and is_own(other) and other not in seen:
                     seen.add(other)
                     visit(other)
-        found.append(source)
+        sources.append(source)
 
     visit(home)
-    return found
+    return sources
 
 
 def names_bound_by(node: ast.AST) -> Iterator[str]:

@@ -1,14 +1,14 @@
 """Return the syntax tree of the cell or script from which a code object was compiled.
 
-Python's `linecache` has the text: of a script from its file, and of a cell because IPython and marimo
-put it there for their tracebacks.
+The source comes from Python's `linecache`. That module reads a script from its file, and IPython
+and marimo add their cells to it for use in tracebacks.
 
-marimo does not compile that text as it stands, so its two changes are repeated here:
+marimo transforms the source in two ways before compiling it, so this module does the same:
 
-- In a notebook's file, each cell is the body of a function with `@app.cell`. It runs as top-level code,
-  without its indentation.
-- A name that begins with an underscore is private to its cell. `_rate` becomes `_cell_Hbol_rate`, where
-  `Hbol` is the cell's id.
+- In a notebook's file, each cell is the body of a function with `@app.cell`. The body runs as
+  top-level code, without its indentation.
+- A name that begins with an underscore is private to its cell. `_rate` becomes `_cell_Hbol_rate`,
+  where `Hbol` is the cell's ID.
 """
 
 from __future__ import annotations
@@ -32,14 +32,16 @@ MARIMO_DECORATORS = ("app.function", "app.class_definition")
 
 
 def tree_of(code: CodeType) -> ast.Module:
-    """Return the tree that defines a function. It is shared, so copy it before you change it."""
+    """Return the tree that defines a function. The tree is cached, so do not modify it."""
     codes = code, *codes_in(code)
-    names = {name for each in codes for name in (*each.co_qualname.split("."), *each.co_names)}
+    names = {
+        name for nested in codes for name in (*nested.co_qualname.split("."), *nested.co_names)
+    }
     return with_private_names(text_of(code.co_filename), names)
 
 
 def with_private_names(text: str, names: Collection[str]) -> ast.Module:
-    """Return the tree of a text. Those of `names` that marimo has made replace the written ones.
+    """Parse source code, and rename private names to marimo's versions if these are in `names`.
 
     >>> ast.unparse(with_private_names("lambda _a: _a + _b", ["_cell_Hbol_a", "_cell_Hbol_b"]))
     'lambda _a: _a + _cell_Hbol_b'
@@ -48,20 +50,20 @@ def with_private_names(text: str, names: Collection[str]) -> ast.Module:
 
 
 def text_of(file: str) -> str:
-    """Return the text of a script or cell, or an empty one if Python has not kept it."""
+    """Return the source of a script or cell, or an empty string if Python has not kept it."""
     return "".join(linecache.getlines(file))
 
 
 def marimo_cells() -> list[str]:
-    """Return the texts of the cells that marimo's editor has compiled in this process."""
+    """Return the source of each cell that marimo's editor has compiled in this process."""
     return [text_of(file) for file in list(linecache.cache) if MARIMO_CELL in file]
 
 
 @lru_cache(maxsize=1_000)
 def parsed(text: str) -> ast.Module:
-    """Return the tree of a text. It is shared, so copy it before you change it."""
+    """Parse source code. The tree is cached, so copy it before changing it."""
     try:
-        with warnings.catch_warnings(action="ignore"):  # the cell has shown them
+        with warnings.catch_warnings(action="ignore"):  # already shown when the cell ran
             tree = ast.parse(text)
     except (SyntaxError, ValueError):  # such a cell has defined nothing
         return ast.Module([], [])
@@ -71,15 +73,15 @@ def parsed(text: str) -> ast.Module:
 
 
 def _as_marimo_runs(node: ast.stmt) -> Iterator[ast.stmt]:
-    """Yield the top-level statements that a statement of a marimo notebook's file stands for."""
+    """Yield the top-level statements that marimo executes for a statement in a notebook file."""
     first = node.decorator_list[:1] if isinstance(node, DEFINITIONS) else []
     decorator = ast.unparse(first[0]).partition("(")[0] if first else ""
     if isinstance(node, FUNCTIONS) and decorator == "app.cell":
         indentation = node.body[0].col_offset
-        for part in ast.walk(node):  # columns tell apart the lambdas of one line
+        for part in ast.walk(node):  # columns are needed to distinguish lambdas on one line
             for field in {"col_offset", "end_col_offset"} & vars(part).keys():
                 setattr(part, field, max(0, getattr(part, field) - indentation))
-        yield from (each for each in node.body if not isinstance(each, ast.Return))
+        yield from (statement for statement in node.body if not isinstance(statement, ast.Return))
         return
     if isinstance(node, DEFINITIONS) and decorator in MARIMO_DECORATORS:
         del node.decorator_list[0]
@@ -96,7 +98,7 @@ def _renamed(text: str, names: frozenset[str]) -> ast.Module:
 
 
 def _rename(node: ast.AST, names: dict[str, str]) -> None:
-    """Rename global variables in a node, but not the local ones that hide them."""
+    """Rename global variables in a node, but not local variables that shadow them."""
     if isinstance(node, ast.Name):
         node.id = names.get(node.id, node.id)
     elif isinstance(node, ast.Global):
@@ -110,13 +112,13 @@ def _rename(node: ast.AST, names: dict[str, str]) -> None:
 
 
 def _local_names(node: ast.AST) -> set[str]:
-    """Return the names that a function, class or comprehension has for itself."""
+    """Return the names that are local to a function, class or comprehension."""
     if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
-        return {name for each in node.generators for name in names_bound_by(each.target)}
+        return {name for child in node.generators for name in names_bound_by(child.target)}
     names: set[str] = set()
     if isinstance(node, (*FUNCTIONS, ast.Lambda)):
-        names |= {each.arg for each in ast.walk(node.args) if isinstance(each, ast.arg)}
+        names |= {child.arg for child in ast.walk(node.args) if isinstance(child, ast.arg)}
     if isinstance(node, DEFINITIONS):
-        names |= {name for each in node.body for name in names_bound_by(each)}
+        names |= {name for child in node.body for name in names_bound_by(child)}
         names -= {name for n in ast.walk(node) if isinstance(n, ast.Global) for name in n.names}
     return names

@@ -1,10 +1,11 @@
-"""Find the statements of `__main__` that have defined or imported an object.
+"""Find the statements of `__main__` that defined or imported an object.
 
-`__main__` is a notebook, a prompt or a script. A script counts as one cell.
+`__main__` is a notebook, an interactive prompt or a script. A script counts as one cell.
 
-Cells run in any order and are edited in between, so the latest `def grow` need not be the source of the
-function that the model calls. The search therefore starts from the object. A function's code object names
-its cell and its first line, which lead to the very statement. A class is found through its methods.
+Cells run in any order and are edited in between, so the latest `def grow` need not be the source of
+the function that the model calls. The search therefore starts from the object. A function's code
+object records its cell and its first line, which identify the exact statement. A class is found
+through its methods.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ IN_A_CELL = (
 
 
 class CannotCarry(Exception):
-    """An object cannot be written into a file. The arguments are the reason and the advice."""
+    """An object cannot be written to the model file. The arguments are the reason and advice."""
 
 
 class Cells:
@@ -55,18 +56,18 @@ class Cells:
 
     @classmethod
     def of(cls, model: object = None) -> Cells:
-        """Return the `__main__` in which a model was defined, by default the one that is running.
+        """Return the `__main__` in which a model was defined, by default the current `__main__`.
 
-        They differ after IPython's `%run`, and under `python -m cProfile`.
+        The two differ after IPython's `%run`, and under `python -m cProfile`.
         """
         members = list(vars(model).values()) if isinstance(model, type) else [model]
-        for function in (each for member in members for each in functions_in(member)):
+        for function in (function for member in members for function in functions_in(member)):
             if function.__module__ == function.__globals__.get("__name__", MAIN) == MAIN:
                 return cls(function.__globals__)
         return cls(vars(sys.modules[MAIN]))
 
     def builtin_behind(self, value: object) -> str | None:
-        """Return the name of the builtin that the shell has replaced by a value, as IPython does `open`."""
+        """Return the name of the builtin that `value` replaces in IPython, such as `open`."""
         shell = getattr(self.variables.get("get_ipython"), "__self__", None)
         for name, hidden in getattr(shell, "user_ns_hidden", {}).items():
             if (
@@ -90,7 +91,7 @@ class Cells:
         )
 
     def has_defined(self, value: object) -> bool:
-        """Return whether a value is a function or class from a cell."""
+        """Return whether a value is a function or class that was defined in a cell."""
         if isinstance(value, FunctionType):
             return value.__globals__ is self.variables
         return isinstance(value, type) and value.__module__ == self.module_name
@@ -100,59 +101,62 @@ class Cells:
         return list(filter(self.has_defined, functions_in(value)))
 
     def function_node(self, code: CodeType) -> FunctionNode:
-        """Return a copy of the definition from which a code object was compiled.
+        """Return a copy of the syntax node from which a code object was compiled.
 
         Raises:
-            CannotCarry: there is none.
+            CannotCarry: The source is not available.
         """
-        found = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
-        if not found:
+        matches = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
+        if not matches:
             raise CannotCarry(NO_SOURCE.format(code.co_name), IN_A_CELL)
-        innermost = found[-1]
+        innermost = matches[-1]
         assert isinstance(innermost, FunctionNode)
         return copy.deepcopy(innermost)
 
     def class_node(self, kind: Any) -> ast.ClassDef | ast.Call:
-        """Return a copy of a class's definition, or of a call such as `namedtuple("Place", "x y")`.
+        """Return a copy of the syntax node that defined a class.
 
-        A class knows no source, but its methods do. For a class without methods, the latest definition
-        of its name is taken.
+        The node is a class statement, or a call such as `namedtuple("Place", "x y")`. A class does
+        not record its source location, but its methods do. For a class without methods, the latest
+        definition with its name is used.
 
         Raises:
-            CannotCarry: there is none.
+            CannotCarry: The source is not available.
         """
         name = kind.__name__
         for member in getattr(kind, "__dict__", {}).values():
             for code in (function.__code__ for function in self.functions_in(member)):
                 for node in ast.walk(tree_of(code)):
-                    if _makes(node, name) and any(is_source_of(n, code) for n in ast.walk(node)):
+                    if _defines_class(node, name) and any(
+                        is_source_of(n, code) for n in ast.walk(node)
+                    ):
                         assert isinstance(node, ast.ClassDef | ast.Call)
                         return copy.deepcopy(node)
         trees = (with_private_names(text, [name]) for text in self._texts)
         for node in reversed([node for tree in trees for node in statements_in(tree)]):
             target = ast.unparse(node.targets[0]) if isinstance(node, ast.Assign) else ""
             is_assigned = target == name or self.variables.get(target) is kind
-            made = node.value if isinstance(node, ast.Assign) and is_assigned else node
-            if _makes(made, name):
-                assert isinstance(made, ast.ClassDef | ast.Call)
-                return copy.deepcopy(made)
+            candidate = node.value if isinstance(node, ast.Assign) and is_assigned else node
+            if _defines_class(candidate, name):
+                assert isinstance(candidate, ast.ClassDef | ast.Call)
+                return copy.deepcopy(candidate)
         raise CannotCarry(NO_SOURCE.format(name), IN_A_CELL)
 
     @cached_property
     def imported(self) -> dict[int, tuple[str, str]]:
-        """The module and name of what cells have got with `from ... import`, by the object's id."""
-        found: dict[int, tuple[str, str]] = {}
+        """The module and name of each object that cells imported with `from`, by object ID."""
+        origins: dict[int, tuple[str, str]] = {}
         for node in self._statements:
             if isinstance(node, ast.ImportFrom) and (origin := self.origin_of(node)) in sys.modules:
                 members = vars(sys.modules[origin])
-                names = {each.name for each in node.names}
+                names = {alias.name for alias in node.names}
                 for name in sorted(members if "*" in names else names & members.keys()):
-                    found.setdefault(id(members[name]), (origin, name))
-        return found
+                    origins.setdefault(id(members[name]), (origin, name))
+        return origins
 
     @cached_property
     def executed(self) -> list[ast.AST]:
-        """The statements of all cells. Of the bodies of functions, only those that a script calls itself."""
+        """The statements of all cells, except function bodies that a script does not itself run."""
         blocks = [*map(parsed, self._texts), *(self.script.called if self.script else ())]
         return [node for block in blocks for node in statements_in(block, FUNCTIONS)]
 
@@ -169,12 +173,12 @@ class Cells:
 
     @property
     def visible(self) -> dict[str, Any]:
-        """The variables, with the local ones of running functions such as `main()`."""
-        found = dict(self.variables)
+        """The global variables, plus the local variables of running functions such as `main()`."""
+        variables = dict(self.variables)
         for frame in self.frames:
             if frame.f_globals is self.variables:
-                found |= frame.f_locals
-        return found
+                variables |= frame.f_locals
+        return variables
 
     @cached_property
     def _statements(self) -> list[ast.AST]:
@@ -182,7 +186,7 @@ class Cells:
 
     @cached_property
     def _texts(self) -> list[str]:
-        """All cells, in the order in which they were executed."""
+        """The source of all cells, in the order in which they were executed."""
         if "_ih" in self.variables:  # IPython's `In`
             return list(self.variables["_ih"])
         if "__marimo__" in self.variables:
@@ -194,7 +198,10 @@ class Cells:
 
 
 def is_source_of(node: ast.AST, code: CodeType) -> bool:
-    """Return whether a node defines the function of a code object. A line may have several lambdas."""
+    """Return whether a node defines the function of a code object.
+
+    A line may contain several lambdas, so these are distinguished by their columns.
+    """
     if isinstance(node, FUNCTIONS):
         first = node.decorator_list[0] if node.decorator_list else node
         return (node.name, first.lineno) == (code.co_name, code.co_firstlineno)
@@ -205,14 +212,14 @@ def is_source_of(node: ast.AST, code: CodeType) -> bool:
     end = (body.end_lineno, body.end_col_offset)
     steps = (step for step in dis.get_instructions(code) if step.opname != "RETURN_VALUE")
     positions = (step.positions for step in steps)
-    places = (at for at in positions if at and at.end_col_offset)
+    spans = (span for span in positions if span and span.end_col_offset)
     return (code.co_name, code.co_firstlineno) == ("<lambda>", node.lineno) and all(
-        start <= (at.lineno, at.col_offset) and (at.end_lineno, at.end_col_offset) <= end
-        for at in places
+        start <= (span.lineno, span.col_offset) and (span.end_lineno, span.end_col_offset) <= end
+        for span in spans
     )
 
 
-def _makes(node: ast.AST, name: str) -> bool:
+def _defines_class(node: ast.AST, name: str) -> bool:
     if isinstance(node, ast.Call) and node.args:
         return isinstance(node.args[0], ast.Constant) and node.args[0].value == name
     return isinstance(node, ast.ClassDef) and node.name == name

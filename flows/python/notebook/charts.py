@@ -1,4 +1,4 @@
-"""Show charts in a notebook without the internet, from which Altair loads its scripts."""
+"""Show charts in a notebook offline. By default, Altair loads its scripts from the internet."""
 
 from __future__ import annotations
 
@@ -15,19 +15,21 @@ RENDERER = "quorumlab"
 
 
 def for_caller(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
-    """Return a chart that a notebook shows as a picture, unless the user has chosen a renderer."""
+    """Return a chart that a notebook displays as SVG, unless the user has chosen a renderer."""
     chart = without_row_limit(chart)
     if not is_in_kernel():
         return chart
     if alt.renderers.active == "default":
-        usual = alt.renderers.get()
+        default_renderer = alt.renderers.get()
         options = alt.renderers.options
         with alt.renderers.enable("svg"):
-            as_picture = alt.renderers.get()
+            svg_renderer = alt.renderers.get()
 
         def render(spec: dict[str, Any], **metadata: Any) -> Any:
             is_ours = "params" not in spec and DESCRIPTION in json.dumps(spec, default=str)
-            renderer = as_picture if is_ours else usual  # other charts stay interactive
+            renderer = (
+                svg_renderer if is_ours else default_renderer
+            )  # other charts stay interactive
             assert renderer is not None
             style = {"config": CONFIG | spec.get("config", {})} if is_ours else {}
             return renderer(spec | style, **metadata)

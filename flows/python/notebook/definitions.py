@@ -1,23 +1,25 @@
-"""Write functions and classes from cells or a script, with all that they read, as one module.
+"""Write functions and classes from a notebook or script, and all that they read, as one module.
 
-Copying the cells would not do. They may have run in any order, and may load data or start experiments.
-So the module gets only what the model reaches, as it is in memory now. After
+Copying the cells would not work. They may have run in any order, and may load data or start
+experiments. So the module gets only the objects that the model uses, in their current state. After
 
     LIMIT = 5
     def serve(queue, limit=LIMIT): return min(len(queue), limit) * PRICE
     LIMIT, PRICE = 9, 2.5
 
-it has `def serve(queue, limit=5): ...` and `PRICE = 2.5`. For each definition:
+the module has `def serve(queue, limit=5): ...` and `PRICE = 2.5`. For each definition:
 
-1. Its source is kept. What it took from other variables when its cell ran, such as a default or a base
-   class, is replaced by what the object has now.
-2. The variables that the definition itself reads, such as a decorator, are written before it. Those
-   that its body reads wait until `finish`, so that two functions can call each other.
-3. The draft executes it. `_update` then adds what cells have changed since, as in `Agent.speed = 2`.
-4. The copy is compared with the original, and a difference is refused.
+1. The source is kept. Expressions that were evaluated when the cell ran, such as a default or a
+   base class, are replaced by the values that the object has now.
+2. The variables that are read at definition time, such as a decorator, are written before the
+   definition. The variables that the body reads are deferred until `finish`, so that two functions
+   can call each other.
+3. The draft executes the definition. `_update` then adds the changes that cells have made since,
+   such as `Agent.speed = 2`.
+4. The copy is compared with the original, and the model is rejected if they differ.
 
-A random generator is the one value that is not copied. With its present state, all replicates would
-draw the same numbers. Each run makes a new one from its own seed.
+Random generators are the only values that are not copied, because all replicates would draw the
+same numbers from a copied state. Instead, each run creates a new generator from its seed.
 """
 
 from __future__ import annotations
@@ -60,54 +62,59 @@ RUN_AGAIN = "Run its cell again, or start its script again. If that does not hel
 
 
 class Definitions(Values):
-    """Adds what a model reaches to a draft."""
+    """Adds the functions, classes and variables that a model uses to a draft."""
 
     def __init__(
         self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
     ) -> None:
         super().__init__(cells, draft, shared, parts)
         self.generators: list[str] = []
-        """The variables that are random generators. Each run makes its own."""
-        self._wanted = deque[tuple[str, str]]()
-        """Variables that functions read when they are called, each with its reader."""
+        """The variables that are random generators. Each run creates these again from its seed."""
+        self._deferred = deque[tuple[str, str]]()
+        """The variables that functions read when they are called, each with the function's name."""
         self._bound = set[str]()
         self._unfinished = set[int]()
 
     def finish(self) -> None:
-        """Add the variables that the functions so far read."""
-        while self._wanted:
-            self.bind(*self._wanted.popleft())
-        for name in sorted(self._bound):  # a definition may have added itself to one
+        """Add the variables that are read by the functions added so far."""
+        while self._deferred:
+            self.bind(*self._deferred.popleft())
+        for name in sorted(self._bound):  # a definition may have added itself to a container
             value = self.cells.variables.get(name)
             if type(value) in (list, dict, set):
                 with refusing(f"{name}, which the model reads,"):
-                    _expect_alike(name, value, getattr(self.draft.module, name))
+                    _expect_same_outline(name, value, getattr(self.draft.module, name))
 
     def add(self, statement: str) -> None:
-        """Add a statement. If it calls a function from a cell, the function's variables are added first."""
+        """Add a statement, after the variables of any function from a cell that it calls."""
         self.draft.add(statement, self.bind)
 
     def bind(self, name: str, reader: str = "the model") -> bool:
-        """Give a name the value that it has in the notebook. Return whether that was still needed."""
-        known = self.cells.variables
+        """Assign a variable its value from the notebook. Return whether the draft still lacked it.
+
+        Args:
+            name: The name of the variable.
+            reader: The function or class that reads the variable, for error messages.
+        """
+        variables = self.cells.variables
         if name in self._bound or name.startswith("__"):
             return False
         with refusing(f"{name}, which {reader} reads,"):
-            if name == "globals" and name not in known:
+            if name == "globals" and name not in variables:
                 raise CannotCarry("it hides which variables are meant", "Use their names instead")
-            if name not in known and not (name == "display" and hasattr(builtins, name)):
+            if name not in variables and not (name == "display" and hasattr(builtins, name)):
                 return False
-            if self.cells.builtin_behind(known.get(name)) == name:
+            if self.cells.builtin_behind(variables.get(name)) == name:
                 return False
             self._bound.add(name)
-            value = known[name] if name in known else getattr(builtins, name)
-            text = self.expression(value, name)
-            if text != name:
-                self.add(f"{name} = {text}")
+            value = variables[name] if name in variables else getattr(builtins, name)
+            source = self.expression(value, name)
+            if source != name:
+                self.add(f"{name} = {source}")
         return True
 
     def definition(self, value: Any, name: str) -> str | None:
-        """Return an expression for a definition from a cell, or a generator; None for other values."""
+        """Return an expression for a definition from a cell or a random generator, or else None."""
         if type(value) in GENERATORS:
             return self._generator(value, name or self.draft.new_name("generator"))
         if isinstance(value, MethodType) or not (callable(value) or isinstance(value, TypeVar)):
@@ -120,19 +127,19 @@ class Definitions(Values):
         self._unfinished.add(id(value))
         try:
             if isinstance(value, type | TypeVar):
-                is_own = value.__module__ == self.cells.module_name
-                return self._class(value) if is_own else None
+                is_from_cells = value.__module__ == self.cells.module_name
+                return self._class(value) if is_from_cells else None
             return self._decorated(value) or self._function(value)
         finally:
             self._unfinished.remove(id(value))
 
     def _generator(self, value: object, name: str) -> str:
-        """Add a new generator. With its present state, all replicates would draw the same numbers."""
-        maker = self.expression(GENERATORS[type(value)])
+        """Add a new generator, as a copied state would give all replicates the same numbers."""
+        constructor = self.expression(GENERATORS[type(value)])
         seed = self.call(random.getrandbits, 32)
         self.copied[id(value)] = value
-        existing = self.existing(value, f"{maker}(0)")
-        self.add(f"{name} = {existing or f'{maker}({seed})'}")
+        existing = self.existing(value, f"{constructor}(0)")
+        self.add(f"{name} = {existing or f'{constructor}({seed})'}")
         if existing and type(value) is np.random.Generator:
             bits = f"{name}.bit_generator"
             self.add(f"{bits}.state = {bits}.__class__({seed}).state")
@@ -144,14 +151,14 @@ class Definitions(Values):
     def _as_member(self, value: Any) -> str | None:
         """Return an expression for a method or an inner class, such as `Agent.step`."""
         first, *rest = str(getattr(value, "__qualname__", "")).split(".")
-        home = sys.modules.get(getattr(value, "__module__", ""))
-        owner = getattr(home, first, None) if rest else None
-        if owner and reduce(lambda at, part: getattr(at, part, None), rest, owner) is value:
+        module = sys.modules.get(getattr(value, "__module__", ""))
+        owner = getattr(module, first, None) if rest else None
+        if owner and reduce(lambda parent, part: getattr(parent, part, None), rest, owner) is value:
             return ".".join([self.expression(owner), *rest])
         return None
 
     def _name_for(self, value: object, name: str) -> str:
-        """Return the name of a definition, or a new one if a later cell has taken that."""
+        """Return the name of a definition, or a new name if a later cell has reassigned it."""
         return name if self.cells.variables.get(name) is value else self.draft.new_name(name)
 
     def _decorated(self, value: Any) -> str | None:
@@ -163,12 +170,12 @@ class Definitions(Values):
                 if isinstance(node, FUNCTIONS) and node.decorator_list:
                     self._set_defaults(node, function)
                     self._define(name, ast.unparse(node))
-                    _expect_alike(name, value, getattr(self.draft.module, name))
+                    _expect_same_outline(name, value, getattr(self.draft.module, name))
                     return self.named(value, name)
         return None
 
     def _function(self, function: Any) -> str | None:
-        """Add a function without its decorators. What these have made of it is another value."""
+        """Add a function without its decorators. The decorated function is a separate value."""
         if not self.cells.has_defined(function):
             return None
         node = self.cells.function_node(function.__code__)
@@ -185,12 +192,12 @@ class Definitions(Values):
         self.named(function, name)
         copy = getattr(self.draft.module, name)
         self._update(name, function, copy)
-        _expect_alike(name, function, copy)
+        _expect_same_outline(name, function, copy)
         return name
 
     def _add_closure(self, name: str, function: FunctionType, node: FunctionNode) -> None:
         enclosed = enclosed_by(function)
-        maker = self.draft.new_name(f"make_{name.lstrip('_')}")
+        factory = self.draft.new_name(f"make_{name.lstrip('_')}")
         if any(isinstance(n, ast.Nonlocal) and enclosed.keys() & n.names for n in ast.walk(node)):
             raise CannotCarry(f"{function.__name__} changes a nonlocal variable", IN_THE_MODEL)
         if isinstance(node, ast.Lambda):
@@ -199,8 +206,8 @@ class Definitions(Values):
             node.decorator_list = []
             enclosed = {k: v for k, v in enclosed.items() if k != node.name or v is not function}
             body = f"{ast.unparse(node)}\nreturn {node.name}"
-        self._define(name, f"def {maker}({', '.join(enclosed)}):\n{indent(body, '    ')}")
-        self.add(f"{name} = {maker}({', '.join(map(self.expression, enclosed.values()))})")
+        self._define(name, f"def {factory}({', '.join(enclosed)}):\n{indent(body, '    ')}")
+        self.add(f"{name} = {factory}({', '.join(map(self.expression, enclosed.values()))})")
 
     def _class(self, kind: Any) -> str:
         node = self.cells.class_node(kind)
@@ -221,23 +228,27 @@ class Definitions(Values):
         return name
 
     def _set_members(self, node: ast.ClassDef, kind: type) -> None:
-        """Put the present defaults and data of a class into its definition."""
+        """Put the current defaults and class attributes of a class into its definition."""
         members = vars(kind)
-        for each in node.body:
-            if isinstance(each, FUNCTIONS):
-                for function in self.cells.functions_in(members.get(each.name)):
-                    if is_source_of(each, function.__code__):
-                        self._set_defaults(each, function)
-            elif isinstance(each, ast.ClassDef) and isinstance(members.get(each.name), type):
-                self._set_members(each, members[each.name])
-            elif isinstance(each, ast.Assign | ast.AnnAssign) and each.value:
-                targets = each.targets if isinstance(each, ast.Assign) else [each.target]
+        for statement in node.body:
+            if isinstance(statement, FUNCTIONS):
+                for function in self.cells.functions_in(members.get(statement.name)):
+                    if is_source_of(statement, function.__code__):
+                        self._set_defaults(statement, function)
+            elif isinstance(statement, ast.ClassDef) and isinstance(
+                members.get(statement.name), type
+            ):
+                self._set_members(statement, members[statement.name])
+            elif isinstance(statement, ast.Assign | ast.AnnAssign) and statement.value:
+                targets = (
+                    statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+                )
                 name = ",".join(map(ast.unparse, targets))
                 fields = _fields_of(kind)
                 if name in fields:
-                    self._set_field(each, fields[name].default)
+                    self._set_field(statement, fields[name].default)
                 elif name in members and _is_data(name, kind):
-                    each.value = self._unless_recursive(members[name], each.value)
+                    statement.value = self._unless_recursive(members[name], statement.value)
 
     def _set_field(self, node: ast.Assign | ast.AnnAssign, default: object) -> None:
         """Put the default of a field into `x: int = 1`, `field(default=1)` or `Field(1)`."""
@@ -246,7 +257,7 @@ class Definitions(Values):
             node.value = node.value if ast.unparse(node).endswith("...") else self._node(default)
             return
         call.args = [n if isinstance(n, ast.Constant) else self._node(default) for n in call.args]
-        for keyword in (each for each in call.keywords if each.arg == "default"):
+        for keyword in (argument for argument in call.keywords if argument.arg == "default"):
             keyword.value = self._node(default)
 
     def _set_defaults(self, node: FunctionNode, function: FunctionType) -> None:
@@ -254,12 +265,16 @@ class Definitions(Values):
         arguments = node.args
         arguments.defaults = list(map(self._node, function.__defaults__ or ()))
         arguments.kw_defaults = [
-            self._node(keywords[each.arg]) if each.arg in keywords else None
-            for each in arguments.kwonlyargs
+            self._node(keywords[argument.arg]) if argument.arg in keywords else None
+            for argument in arguments.kwonlyargs
         ]
 
     def _unless_recursive(self, value: object, source: ast.expr) -> ast.expr:
-        """Return a value's node, unless it may hold instances of its class. `_update` sets those."""
+        """Return a node for a class attribute, or `source` if the attribute was filled later.
+
+        Such an attribute may contain instances of its own class, so `_update` sets it after the
+        class has been defined.
+        """
         is_filled_later = ast.unparse(source) in ("[]", "{}", "None", "set()", "list()", "dict()")
         is_empty = type(value) in (list, dict, set) and not value
         return source if is_filled_later and not is_empty else self._node(value)
@@ -268,25 +283,25 @@ class Definitions(Values):
         return ast.parse(self.expression(value), mode="eval").body
 
     def _update(self, name: str, original: Any, copy: Any) -> None:
-        """Add what cells have changed in a class or function since its definition."""
+        """Add the changes that cells have made to a class or function since its definition."""
         if copy.__name__ != original.__name__:
             self.add(f"{name}.__name__ = {original.__name__!r}")
         if isinstance(original, type):
-            _expect_alike(name, original.__mro__, copy.__mro__)
-        ours = members_of(copy)
-        theirs = members_of(original)
-        for key in sorted(ours.keys() - theirs.keys()):
+            _expect_same_outline(name, original.__mro__, copy.__mro__)
+        copy_members = members_of(copy)
+        original_members = members_of(original)
+        for key in sorted(copy_members.keys() - original_members.keys()):
             self.add(f"del {name}.{key}")
-        for key, member in theirs.items():
+        for key, member in original_members.items():
             if isinstance(member, type) and member.__qualname__ == f"{original.__qualname__}.{key}":
-                self._update(f"{name}.{key}", member, ours[key])
-            elif key not in ours or outline(member) != outline(ours[key]):
+                self._update(f"{name}.{key}", member, copy_members[key])
+            elif key not in copy_members or outline(member) != outline(copy_members[key]):
                 if type(member) is not original or not isinstance(member, Enum):
                     self.add(f"{name}.{key} = {self.expression(member)}")
-                _expect_alike(f"{name}.{key}", member, vars(copy).get(key))
+                _expect_same_outline(f"{name}.{key}", member, vars(copy).get(key))
 
     def _define(self, name: str, source: str) -> None:
-        """Add a definition, after the variables that it reads at once."""
+        """Add a definition, after the variables that it reads at definition time."""
         tree = ast.parse(source)
         for node in list(ast.walk(tree)):
             self._quote_annotation(node)
@@ -305,44 +320,50 @@ class Definitions(Values):
                 self.draft.modules.update(alias.name for alias in node.names)
             if isinstance(node, ast.ImportFrom):
                 self.draft.modules.add(self.cells.origin_of(node))
-            # pandas reads variables from a text, as in `table.query("age > @limit")`.
+            # pandas reads variables from a string, as in `table.query("age > @limit")`.
             if isinstance(node, ast.Call) and getattr(node.func, "attr", "") in ("query", "eval"):
-                self._wanted += [(word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))]
+                self._deferred += [
+                    (word, name) for word in re.findall(r"@(\w+)", ast.unparse(node))
+                ]
         source = ast.unparse(tree)
         for variable, is_read_at_once in globals_in(self.draft.compiled(source)):
             if is_read_at_once:
                 self.bind(variable, name)
             else:
-                self._wanted.append((variable, name))
+                self._deferred.append((variable, name))
         self.add(source)
 
     def _quote_annotation(self, node: ast.AST) -> None:
         """Quote an annotation that names a class which is still being written.
 
-        In a cell that was run twice, the name has meant the earlier class. In the file it is undefined.
+        In a cell that was run twice, the name referred to the earlier class. In the file, the name
+        is not yet defined.
         """
         for field in ("annotation", "returns"):
             annotation = getattr(node, field, None)
             if annotation is not None:
-                names = (each.id for each in ast.walk(annotation) if isinstance(each, ast.Name))
+                names = (part.id for part in ast.walk(annotation) if isinstance(part, ast.Name))
                 if any(id(self.cells.variables.get(name)) in self._unfinished for name in names):
                     setattr(node, field, ast.Constant(ast.unparse(annotation)))
 
     def _module_at(self, node: ast.expr) -> ModuleType | None:
-        found = None
+        value = None
         if isinstance(node, ast.Name):
-            found = self.cells.variables.get(node.id)
+            value = self.cells.variables.get(node.id)
         elif isinstance(node, ast.Attribute) and (package := self._module_at(node.value)):
-            found = getattr(package, node.attr, None)
-        return found if isinstance(found, ModuleType) and self.home_of(found) else None
+            value = getattr(package, node.attr, None)
+        return value if isinstance(value, ModuleType) and self.home_of(value) else None
 
 
 @contextmanager
 def refusing(what: str) -> Iterator[None]:
-    """Name what a block writes, if that fails.
+    """Convert a failure to write a value into an error that names the value.
+
+    Args:
+        what: A description of the value that the `with` block writes.
 
     Raises:
-        ConfigurationError: it cannot be written.
+        ConfigurationError: The value cannot be written.
     """
     try:
         yield
@@ -354,7 +375,7 @@ def refusing(what: str) -> Iterator[None]:
         ) from error
 
 
-def _expect_alike(name: str, original: object, copy: object) -> None:
+def _expect_same_outline(name: str, original: object, copy: object) -> None:
     if outline(original) != outline(copy):
         raise CannotCarry(f"{name} is no longer what its source makes", RUN_AGAIN)
 
@@ -367,12 +388,15 @@ def _fields_of(kind: type) -> dict[str, Any]:
 
 
 def _is_data(name: str, kind: type) -> bool:
-    """Return whether an attribute of a class is what was assigned to it."""
+    """Return whether a class attribute is plain data, rather than a descriptor or enum member."""
     return not issubclass(kind, Enum) and not hasattr(type(vars(kind)[name]), "__get__")
 
 
 def globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
-    """Yield the global names that a code object reads, each with whether the reading is at once."""
+    """Yield each global name that a code object reads, and whether it is read immediately.
+
+    The top level and class bodies read immediately. A function reads only when it is called.
+    """
     assigned = set()
     for step in dis.get_instructions(code):
         if step.opname == "STORE_NAME":

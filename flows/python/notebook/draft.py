@@ -1,7 +1,8 @@
-"""The text of a module while it is written. Each statement is executed at once, to check it.
+"""The source of a model file while it is generated. Each statement is executed to check it.
 
-A statement that fails is thus refused in the caller's process, with the name of the variable, and not
-later in every run. The executed module also gives the copies that are compared with their originals.
+A failing statement is thus reported in the caller's process, with the name of the variable, instead
+of later in every run. The executed module also provides the copies that are compared with their
+originals.
 """
 
 from __future__ import annotations
@@ -17,20 +18,26 @@ from quorumlab.flows.python.notebook.cells import CannotCarry
 NAME = "_quorumlab_draft"
 LAZY_ANNOTATIONS = "from __future__ import annotations\n"
 MAX_BYTES = 8 * 2**20
-"""A version keeps no copy of a much larger file."""
+"""The size limit of a model file. A stored version does not include much larger files."""
 FROM_A_FILE = "Save the data in a file, and let the model read it"
 
 
 class Draft:
-    """Imports and other statements, with the module that they make."""
+    """The imports and other statements of a model file, and the module that they produce."""
 
     def __init__(self, path: Path, taken: Collection[str], *, has_lazy_annotations: bool) -> None:
-        """The module will be written to `path`. New names avoid those that are `taken`."""
+        """Start an empty draft.
+
+        Args:
+            path: The path to which the module will be written.
+            taken: The names that `new_name` must avoid.
+            has_lazy_annotations: Whether the file starts with `from __future__ import annotations`.
+        """
         self.path = path
         self.module = ModuleType(NAME)
         self.module.__file__ = str(path)
         self.head: list[str] = []
-        """The first statements, which no later import may pass."""
+        """The statements that come first in the file, even before imports that are added later."""
         self.imports: list[str] = []
         self.modules: set[str] = set()
         """The modules that the draft imports, also inside its functions."""
@@ -59,16 +66,21 @@ class Draft:
         self.modules.add(module)
 
     def add_to_head(self, texts: list[str]) -> None:
-        """Move all statements so far to the head, and add some that are not executed here."""
+        """Move all statements so far to `head`, and append `texts` without executing them."""
         self.head += [*self.imports, *self.statements, *texts]
         self.imports = []
         self.statements = []
 
     def add(self, text: str, provide: Callable[[str], bool] = lambda _: False) -> None:
-        """Add a statement. If it lacks a name, `provide` adds that first, and says whether it could.
+        """Execute a statement and add it to the draft.
+
+        Args:
+            text: The source of the statement.
+            provide: Called with the missing name if the statement raises `NameError`. It returns
+                whether it has defined the name, in which case the statement is tried again.
 
         Raises:
-            CannotCarry: it fails, or the file becomes too large.
+            CannotCarry: The statement fails, or the file becomes too large.
         """
         self.expect_room(len(text))
         self._size += len(text)
@@ -83,22 +95,22 @@ class Draft:
         self.statements.append(text)
 
     def add_unexecuted(self, text: str, stand_in: dict[str, object]) -> None:
-        """Add a definition that must not act in this process. Here, its name gets a `stand_in`."""
+        """Add a definition without executing it. In this process, `stand_in` provides its name."""
         vars(self.module).update(stand_in)
         self.statements.append(text)
 
     def expect_room(self, n_bytes: int) -> None:
-        """Check that more text would fit.
+        """Check that `n_bytes` more bytes would fit into the file.
 
         Raises:
-            CannotCarry: it would not.
+            CannotCarry: The file would exceed `MAX_BYTES`.
         """
         if self._size + n_bytes > MAX_BYTES:
             raise CannotCarry(f"the values take more than {MAX_BYTES >> 20} MB", FROM_A_FILE)
 
     def compiled(self, text: str) -> CodeType:
         """Return the code object of a statement."""
-        with warnings.catch_warnings(action="ignore"):  # its cell has shown them
+        with warnings.catch_warnings(action="ignore"):  # already shown when the cell ran
             return compile(self.first_line + text, __file__, "exec", dont_inherit=True)
 
     def _execute(self, code: CodeType) -> None:

@@ -1,9 +1,9 @@
-"""Say how the runs of stored experiments have got their model.
+"""Determine how the runs of stored experiments got their model.
 
-A script's model can reach the runs in several *forms*, and releases have chosen differently among them.
-The form is part of what a run's key covers, so runs of one form are never reused for another. `ways.py`
-looks at the stored forms for two purposes: to continue an experiment if that gives the same numbers,
-and otherwise to keep its name from being refused as taken.
+A script's model can reach the runs in several *forms*, and different releases have chosen different
+forms. The run key depends on the form, so runs of one form are never reused for another. `ways.py`
+uses the stored forms for two purposes: to continue an experiment in its old form if that gives the
+same results, and otherwise to keep the experiment's name from being rejected as taken.
 """
 
 from __future__ import annotations
@@ -22,16 +22,17 @@ ABOUT_TOP_LEVEL = "# The top level of a script, without the code that starts its
 
 
 class Form(Enum):
-    """What the runs import."""
+    """The kind of file from which the runs import the model."""
 
     SCRIPT = auto()
-    """The script itself, as up to 0.5.0."""
+    """The script itself, as in releases up to 0.5.0."""
     TOP_LEVEL = auto()
     """A file with the script's top level."""
     COPIES = auto()
-    """A file with copies of the present values. In 0.6.0, these included the parts of other modules."""
+    """A file with copies of the current values. In 0.6.0, objects that belong to other modules were
+    copied too."""
     REFERENCES = auto()
-    """The same, with references to the parts of other modules."""
+    """A file with copies of the current values, but references to objects of other modules."""
 
     @classmethod
     def of(cls, text: str) -> Form:
@@ -42,32 +43,37 @@ class Form(Enum):
 
 
 class Place(NamedTuple):
-    """Where the results of a call will be."""
+    """The workspace and experiment in which the results of a call will be stored."""
 
     workspace: Path
     experiment: str
-    """Empty if its name is generated."""
+    """The name of the experiment, or an empty string if the name is generated."""
 
     def stored_configs(self) -> dict[str, dict[str, Any]]:
-        """Return the configuration of each experiment there by its name, the latest first."""
+        """Return the configuration of each stored experiment by name, the latest first."""
         if not Workspace(self.workspace).has_ledger:
             return {}
         with opened(self.workspace) as (_, ledger):
-            return {each.name: each.config for each in ledger.experiments()}
+            return {stored.name: stored.config for stored in ledger.experiments()}
 
     def stored_forms(self, file: Path, program: str = "") -> dict[str, Form]:
-        """Return the form of each experiment that has used a written file or a script, the latest first."""
-        found = {}
+        """Return the form of each experiment that used this model, by name, the latest first.
+
+        Args:
+            file: The path of the generated model file.
+            program: The `FILE.py:NAME` of the model in its script, if it has one.
+        """
+        forms = {}
         for name, config in self.stored_configs().items():
             if program and name_of(config.get("program") or "") == name_of(program):
-                found[name] = Form.SCRIPT
+                forms[name] = Form.SCRIPT
             elif text := self._stored_text(config, file):
-                found[name] = Form.of(text)
-        return found
+                forms[name] = Form.of(text)
+        return forms
 
     def _stored_text(self, config: dict[str, Any], file: Path) -> str:
-        places = [config.get("program"), config.get("classes"), config.get("intervention")]
-        version = version_of(self.workspace, config) if file.stem in str(places) else None
+        references = [config.get("program"), config.get("classes"), config.get("intervention")]
+        version = version_of(self.workspace, config) if file.stem in str(references) else None
         for name, stored in version.files.items() if version else ():
             if Path(name).name == file.name and stored.is_copied:
                 return VersionStore(self.workspace).content(stored.sha256).decode()

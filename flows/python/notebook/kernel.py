@@ -1,4 +1,4 @@
-"""What differs inside a Jupyter kernel."""
+"""Detect a notebook, and shorten error output inside a Jupyter kernel."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ INTERRUPTED = "Finished runs are kept. Run the cell again to continue."
 
 
 def running_shell() -> Any:
-    """Return the IPython shell that has called quorumlab, or None. IPython need not be installed."""
+    """Return the running IPython shell, or None. IPython need not be installed."""
     ipython = sys.modules.get("IPython")
     return ipython and ipython.get_ipython()
 
@@ -24,13 +24,13 @@ def is_in_kernel() -> bool:
 
 
 def is_in_cells() -> bool:
-    """Return whether the call stands in a cell of Jupyter or of marimo's editor, to be run again and again."""
+    """Return whether the caller is a Jupyter or marimo cell, which users often run again."""
     return is_in_kernel() or hasattr(sys.modules["__main__"], "__marimo__")
 
 
 @contextmanager
 def brief_errors() -> Iterator[None]:
-    """Let a notebook show the message of an expected error, without quorumlab's own frames."""
+    """Make a notebook show only the message of an expected error, without a traceback."""
     try:
         yield
     except (QuorumlabError, KeyboardInterrupt) as error:

@@ -1,4 +1,4 @@
-"""Name the variables in which a call of the model, before the experiment, may have left state.
+"""Find the variables in which a call of the model before the experiment may have left state.
 
     waits = []
     def simulate(load):
@@ -7,18 +7,19 @@
     simulate(0.95)                  # to see that it works
     quorumlab.run(model=simulate)
 
-If the present value of `waits` is carried, each run begins with the waits of that first call. The value
-does not show who has filled it, so the source is read, in two passes of one `Reader`:
+If the current value of `waits` is copied, each run begins with the waits of that first call. The
+value alone does not show which code filled it, so a `Reader` analyses the source in two passes:
 
-1. The model's code, with the user's functions and classes that it reaches. A variable is *state* if the
-   model changes it, and also reads it without having reset it. So a log that is only written is no state,
-   nor is a list that the model clears first, nor a setting that it overwrites with its parameter.
-2. The script or the cells, up to the call of quorumlab. This tells whether they have called the model, and
-   what they have reset since.
+1. The model's code, including the user's functions and classes that it uses. A variable is *state*
+   if the model modifies it, and also reads it without having reset it. So these are not state: a
+   log that is only written, a list that the model clears first, and a setting that the model
+   overwrites with a parameter.
+2. The script or the cells, up to the call of quorumlab. This pass determines whether the model has
+   been called, and which variables have been reset since.
 
-Names are resolved to the objects in memory, so a change is also found through an alias, an argument or
-`self`. What the model makes for itself is not in memory, and is ignored. The reading can be wrong in
-both directions, so its findings only lead to a warning.
+Names are resolved to the objects in memory, so a change is also found through an alias, an argument
+or `self`. Objects that the model creates during a call are not in memory, and are ignored. The
+analysis can give both false positives and false negatives, so it only leads to a warning.
 """
 
 from __future__ import annotations
@@ -48,40 +49,40 @@ from quorumlab.flows.python.notebook.module_parts import ATOMS, CONTAINERS
 from quorumlab.flows.python.notebook.outline import enclosed_by
 
 Slot = tuple[int, object]
-"""The id of an object, and the name or key of something in it."""
+"""The ID of an object, and an attribute name or key in that object."""
 ANY = object()
 """In a slot, stands for all names and keys."""
 ADDING = re.compile(
     r"(append|extend|insert|add|remove|discard|update|subtract|sort|reverse|rotate|put|set)"
     r"(left|_nowait|_nodes?|_edges?|_nodes_from|_edges_from)?"
 )
-"""The methods of libraries that change their object, and tell nothing about it."""
+"""Matches library methods that modify their object without returning any of its contents."""
 TAKING = re.compile(r"pop(left|item)?|setdefault|get_nowait")
-"""The methods that change their object, and return a part of it."""
+"""Matches methods that modify their object and return a part of it."""
 RESETTING = ("clear", "fill")
 CHANGING_FUNCTIONS = ("next", "heappush", "heappop", "shuffle", "insort", "setattr")
-"""These change their first argument."""
+"""Functions that modify their first argument."""
 NOT_CALLING = ("builtins", "functools", "inspect", "IPython", "quorumlab")
-"""The functions of these packages are given a model without calling it in this process."""
+"""Packages whose functions accept a model without calling it in this process."""
 MAX_DEPTH = 15
-"""Longer chains of calls are not followed, or reading them could exhaust Python's stack."""
+"""The longest chain of calls that is followed. A longer chain could exhaust Python's stack."""
 TIMING_MAGICS = ("time", "timeit", "prun")
 
 
 class Known(NamedTuple):
-    """An object in memory that an expression stands for."""
+    """The object in memory that an expression refers to."""
 
     value: Any
     label: str
-    """The expression in the user's words, without local names."""
+    """The expression as it is shown to the user, without local names."""
     way: tuple[Slot, ...] = ()
-    """The slots that lead to the object."""
+    """The path of slots that leads to the object."""
     is_instance: bool = False
     """Whether the expression is a new instance of the class `value`, as `self` is."""
 
 
 Arguments = dict[int | str, Known | None]
-"""What a call passes, by position or by name."""
+"""The arguments of a call, by position or by name."""
 
 
 class Change(NamedTuple):
@@ -90,22 +91,22 @@ class Change(NamedTuple):
     label: str
     holder: object
     way: tuple[Slot, ...]
-    """The slots that lead to the changed one, which is the last."""
+    """The path of slots that ends with the changed slot."""
 
 
 @dataclass(frozen=True)
 class Scope:
-    """Where some statements are executed."""
+    """The context in which statements are executed."""
 
     variables: dict[str, Any]
     local: dict[str, Known | None] | None = None
-    """The local names, with what is known of them. None at the top level."""
+    """The local names, each with its object if that is known. None at the top level."""
     is_certain: bool = True
     """False in a branch, where a reset may not happen."""
     last_line: int = sys.maxsize
     """The line that is being executed now, if these statements are on the call stack."""
     depth: int = 0
-    """How many calls lead here."""
+    """The number of nested calls that lead to this scope."""
 
     def is_running(self, node: ast.stmt | ast.expr) -> bool:
         """Return whether a node contains the line that is being executed."""
@@ -114,11 +115,11 @@ class Scope:
 
 @dataclass
 class Reader:
-    """Follows statements in their order, and notes what they do to the objects in memory."""
+    """Traces statements in order, and records how they read and modify the objects in memory."""
 
     cells: Cells
     model: object = UNKNOWN
-    """If this is given, its calls are noted instead of being followed."""
+    """If a model is given, calls of the model are recorded instead of being traced."""
     is_model_called: bool = False
     changes: dict[Slot, Change] = field(default_factory=dict)
     reads: set[Slot] = field(default_factory=set)
@@ -127,46 +128,59 @@ class Reader:
     renewed: set[Slot] = field(default_factory=set)
     """The slots that were reset before anything read them."""
     attributes: set[str] = field(default_factory=set)
-    """The attributes that were read from unknown objects. They may be those of a class."""
+    """The attribute names that were read from unknown objects. They may be class attributes."""
     _of_instances: set[Slot] = field(default_factory=set)
     _followed: set[tuple[object, ...]] = field(default_factory=set)
 
     def block(self, statements: Iterable[ast.AST], scope: Scope) -> None:
-        """Follow some statements, as far as they have been executed."""
+        """Trace the statements, up to the line that is being executed."""
         for node in statements:
             if getattr(node, "lineno", 0) <= scope.last_line:
                 self._statement(node, scope)
 
     def follow(self, known: Known, given: Arguments, scope: Scope, line: int = 0) -> None:
-        """Follow a function of the user's, or all methods of a class. `given` are its arguments."""
+        """Trace a user's function, or all methods of a class.
+
+        Args:
+            known: The function or class.
+            given: The arguments of the call. For a class, they are passed to `__init__`.
+            scope: The scope of the caller.
+            line: The line of the call if the call is still running, and otherwise 0.
+        """
         if not isinstance(known.value, type):
             for function in functions_in(known.value):
                 self._function(function, given, scope, line)
             return
         instance = known._replace(is_instance=True)
-        members = [m for base in known.value.__mro__ if self._is_users(base) for m in vars(base)]
-        for name in sorted(dict.fromkeys(members), key=lambda each: each != "__init__"):
+        members = [
+            m for base in known.value.__mro__ if self._is_user_code(base) for m in vars(base)
+        ]
+        for name in sorted(dict.fromkeys(members), key=lambda member: member != "__init__"):
             method = Known(attribute_of(known.value, name), name)
             if not isinstance(method.value, type):
                 arguments = given if name == "__init__" else {}
-                self.follow(method, _bound(instance, method.value, arguments), scope)
+                self.follow(method, _bind_receiver(instance, method.value, arguments), scope)
 
     def has_read(self, change: Change) -> bool:
-        """Return whether a changed slot was read so far, by itself or with an object around it."""
+        """Return whether a changed slot has been read, directly or with an enclosing object."""
         holder, key = change.way[-1]
-        if key is ANY and any(each == holder for each, _ in self.reads):
+        if key is ANY and any(object_id == holder for object_id, _ in self.reads):
             return True
         if isinstance(change.holder, type) and key in self.attributes:
             return True
-        around = ((each, ANY) for each, _ in change.way)
-        return not self.reads.isdisjoint({change.way[-1], *around})
+        enclosing_slots = ((object_id, ANY) for object_id, _ in change.way)
+        return not self.reads.isdisjoint({change.way[-1], *enclosing_slots})
 
     def _function(self, function: FunctionType, given: Arguments, scope: Scope, line: int) -> None:
         code = function.__code__
         frames = self.cells.frames if line == scope.last_line else []
-        frame = next((each for each in frames if each.f_code is code), None)
-        key = function, frame is None, *(id(each and each.value) for each in given.values())
-        if not self._is_users(function) or key in self._followed or scope.depth > MAX_DEPTH:
+        frame = next((running for running in frames if running.f_code is code), None)
+        key = (
+            function,
+            frame is None,
+            *(id(argument and argument.value) for argument in given.values()),
+        )
+        if not self._is_user_code(function) or key in self._followed or scope.depth > MAX_DEPTH:
             return
         self._followed.add(key)
         nodes = [node for node in ast.walk(tree_of(code)) if is_source_of(node, code)]
@@ -189,7 +203,7 @@ class Reader:
                 self._assign([target], value, scope)
             case ast.AugAssign(target, _, value):
                 self._use(value, scope)
-                self._change(self._known(target, scope, is_read=False))
+                self._change(self._resolve(target, scope, is_read=False))
                 self._store(target, replace(scope, is_certain=False))
             case ast.Delete(targets):
                 for target in targets:
@@ -212,21 +226,23 @@ class Reader:
                 self.block(ast.iter_child_nodes(node), scope)
 
     def _loop(self, node: ast.For | ast.While, scope: Scope) -> None:
-        if scope.is_running(node):  # an earlier round has executed the lines below the present one
+        if scope.is_running(node):  # an earlier iteration may have executed the later lines
             self.block(node.body, replace(scope, last_line=sys.maxsize))
         self.block([*node.body, *node.orelse], scope)
 
     def _loop_variable(self, target: ast.expr, items: ast.expr, scope: Scope) -> None:
-        """Read what a loop goes through. Its variable stands for the first of the items."""
+        """Record a read of a loop's iterable, and bind the loop variable to the first item."""
         self._use(items, scope)
         source = iterated_by(items)
-        known = self._known(source, scope) if isinstance(source, ast.Name | ast.Attribute) else None
+        known = (
+            self._resolve(source, scope) if isinstance(source, ast.Name | ast.Attribute) else None
+        )
         if known and isinstance(target, ast.Name) and scope.local and target.id in scope.local:
             scope.local[target.id] = _first_item(known)
 
     def _assign(self, targets: list[ast.expr], value: ast.expr, scope: Scope) -> None:
         is_alias = scope.local is not None and all(word_of(t) in scope.local for t in targets)
-        known = self._known(value, scope) if is_alias else self._use(value, scope)
+        known = self._resolve(value, scope) if is_alias else self._use(value, scope)
         for target in targets:
             self._store(target, scope, known)
 
@@ -236,12 +252,12 @@ class Reader:
                 scope.local[name] = value
             case ast.Name(name):
                 self._set(Known(scope.variables, name), name, name, scope)
-            case ast.Attribute(owner, name) if holder := self._known(owner, scope):
+            case ast.Attribute(owner, name) if holder := self._resolve(owner, scope):
                 if holder.is_instance:
                     self._of_instances.add((id(holder.value), name))
                 else:
                     self._set(holder, name, f"{holder.label}.{name}", scope)
-            case ast.Subscript(owner, key) if holder := self._known(owner, scope):
+            case ast.Subscript(owner, key) if holder := self._resolve(owner, scope):
                 self._use(key, scope)
                 if isinstance(key, ast.Constant):
                     self._set(holder, key.value, holder.label, scope)
@@ -267,8 +283,8 @@ class Reader:
             self.changes.setdefault(slot, Change(known.label, known.value, (*known.way, slot)))
 
     def _use(self, node: ast.AST, scope: Scope) -> Known | None:
-        """Read the whole value of an expression."""
-        known = self._known(node, scope)
+        """Record a read of the whole value of an expression."""
+        known = self._resolve(node, scope)
         if known and not known.is_instance:
             if _slot(known.value, ANY) not in self.resets:
                 self.reads.add(_slot(known.value, ANY))
@@ -276,8 +292,8 @@ class Reader:
                 self.follow(known, {}, replace(scope, is_certain=False))
         return known
 
-    def _known(self, node: ast.AST, scope: Scope, *, is_read: bool = True) -> Known | None:
-        """Return what an expression stands for, and read the slots on the way to it."""
+    def _resolve(self, node: ast.AST, scope: Scope, *, is_read: bool = True) -> Known | None:
+        """Return the object that an expression refers to, and record the reads on its path."""
         match node:
             case ast.Name(name) if scope.local is not None and name in scope.local:
                 return scope.local[name]
@@ -285,16 +301,16 @@ class Reader:
                 holder = Known(scope.variables, "")
                 return self._step(holder, name, scope.variables[name], name, is_read=is_read)
             case ast.Attribute(owner, "__class__") | ast.Call(ast.Name("type"), [owner]):
-                known = self._known(owner, scope)
+                known = self._resolve(owner, scope)
                 return known._replace(is_instance=False) if known and known.is_instance else None
             case ast.Attribute(owner, name):
-                known = self._known(owner, scope, is_read=is_read)
+                known = self._resolve(owner, scope, is_read=is_read)
                 if known is None and is_read:
                     self.attributes.add(name)
                 return known and self._attribute(known, name, scope, is_read=is_read)
             case ast.Subscript(owner, key):
                 self._use(key, scope)
-                known = self._known(owner, scope, is_read=is_read)
+                known = self._resolve(owner, scope, is_read=is_read)
                 return known and self._item(known, key, is_read=is_read)
             case ast.Call():
                 self._call(node, scope)
@@ -311,10 +327,10 @@ class Reader:
         is_data = not hasattr(type(value), "__get__") and value is not UNKNOWN
         if is_data or isinstance(known.value, ModuleType):
             return self._step(known, name, value, label, is_read=is_read)
-        if isinstance(value, property) and self._is_users(value.fget):
+        if isinstance(value, property) and self._is_user_code(value.fget):
             self.follow(Known(value.fget, label), {0: known}, replace(scope, is_certain=False))
             return None
-        return known  # such as `table.loc`, which leads to the object's content
+        return known  # an accessor such as `table.loc`, which exposes the object's contents
 
     def _item(self, known: Known, key: ast.expr, *, is_read: bool) -> Known | None:
         if isinstance(key, ast.Constant):
@@ -340,14 +356,18 @@ class Reader:
 
     def _call(self, node: ast.Call, scope: Scope) -> None:
         name = word_of(node.func)
-        arguments: Arguments = {n: self._known(each, scope) for n, each in enumerate(node.args)}
-        arguments |= {each.arg or "**": self._known(each.value, scope) for each in node.keywords}
+        arguments: Arguments = {
+            n: self._resolve(argument, scope) for n, argument in enumerate(node.args)
+        }
+        arguments |= {
+            argument.arg or "**": self._resolve(argument.value, scope) for argument in node.keywords
+        }
         owner, callee = self._callee(node.func, scope)
         line = scope.last_line if scope.is_running(node) else 0
         if callee and self._is_model(callee):
             self._note_call()
-        elif callee and any(map(self._is_users, [callee.value, *functions_in(callee.value)])):
-            self.follow(callee, _bound(owner, callee.value, arguments), scope, line)
+        elif callee and any(map(self._is_user_code, [callee.value, *functions_in(callee.value)])):
+            self.follow(callee, _bind_receiver(owner, callee.value, arguments), scope, line)
         else:
             self._library_call(node, owner, callee, arguments, scope)
             if name in CHANGING_FUNCTIONS:
@@ -356,9 +376,9 @@ class Reader:
     def _callee(self, node: ast.expr, scope: Scope) -> tuple[Known | None, Known | None]:
         """Return the object whose method is called, if any, and the function."""
         if not isinstance(node, ast.Attribute):
-            return None, self._known(node, scope)
+            return None, self._resolve(node, scope)
         is_adding = ADDING.fullmatch(node.attr) or node.attr in RESETTING
-        owner = self._known(node.value, scope, is_read=not is_adding)
+        owner = self._resolve(node.value, scope, is_read=not is_adding)
         if owner is None:
             return None, None
         callee = Known(attribute_of(owner.value, node.attr), node.attr)
@@ -408,22 +428,22 @@ class Reader:
         self.resets.clear()
         self._followed.clear()  # a function that resets may be called again
 
-    def _is_users(self, value: object) -> bool:
+    def _is_user_code(self, value: object) -> bool:
         is_code = isinstance(value, type | FunctionType)
         return is_code and (self.cells.has_defined(value) or is_of_own_module(value))
 
 
 class LeftState(NamedTuple):
-    """What the calls of a model so far may have changed."""
+    """The changes that earlier calls of a model may have made."""
 
     changes: list[Change]
-    """All that they may have changed."""
+    """All possible changes."""
     state: list[Change]
-    """The changes that a further call would notice."""
+    """The changes that would affect a further call of the model."""
 
 
 def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]) -> LeftState:
-    """Return what the calls of a model in some blocks of statements may have left behind."""
+    """Return the state that calls of a model in the blocks of statements may have left behind."""
     script = Reader(cells, model)
     for block in blocks[:-1]:
         script.block(block, Scope(cells.variables))
@@ -435,7 +455,7 @@ def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]
     reader = Reader(cells)
     reader.follow(Known(model, getattr(model, "__name__", "")), {}, Scope(cells.variables))
     changes = list(reader.changes.values())
-    # A model may also tidy up at its end.
+    # A model may also clear its containers at the end of a call.
     emptied = {c.way[-1] for c in changes if isinstance(c.holder, CONTAINERS) and not c.holder}
     clean = reader.renewed | script.resets | (reader.resets & emptied)
     return LeftState(
@@ -444,10 +464,12 @@ def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]
 
 
 def is_changed_by(call: ast.Call, model: object, cells: Cells) -> bool:
-    """Return whether a call of a user's function changes a class that it is given as the model."""
+    """Return whether a call of a user's function modifies the model class that is passed to it."""
     reader = Reader(cells, model)
     reader.block([call], Scope(cells.variables))
-    return any(holder == id(model) for each in reader.changes.values() for holder, _ in each.way)
+    return any(
+        holder == id(model) for change in reader.changes.values() for holder, _ in change.way
+    )
 
 
 def _is_reset(change: Change, resets: set[Slot]) -> bool:
@@ -455,7 +477,7 @@ def _is_reset(change: Change, resets: set[Slot]) -> bool:
 
 
 def _slot(holder: object, key: object) -> Slot:
-    """A module's attributes are the same slots as its global variables."""
+    """Return the slot of a key. A module's attributes share slots with its global variables."""
     return id(vars(holder) if isinstance(holder, ModuleType) else holder), key
 
 
@@ -465,7 +487,7 @@ def _first_item(known: Known) -> Known | None:
     return Known(first, known.label, (*known.way, _slot(known.value, ANY))) if first else None
 
 
-def _bound(owner: Known | None, method: object, arguments: Arguments) -> Arguments:
+def _bind_receiver(owner: Known | None, method: object, arguments: Arguments) -> Arguments:
     """Return the arguments of a call, with the object of a method as the first."""
     if owner is None or isinstance(method, staticmethod | type):
         return arguments
@@ -481,8 +503,10 @@ def _bound(owner: Known | None, method: object, arguments: Arguments) -> Argumen
 def _local_names(function: FunctionType, given: Arguments) -> dict[str, Known | None]:
     """Return the local names of a function, with its arguments, defaults and enclosed variables."""
     code = function.__code__
-    own = (name for c in (code, *codes_in(code)) for name in (*c.co_varnames, *c.co_cellvars))
-    local: dict[str, Known | None] = dict.fromkeys(own)
+    names_in_code = (
+        name for c in (code, *codes_in(code)) for name in (*c.co_varnames, *c.co_cellvars)
+    )
+    local: dict[str, Known | None] = dict.fromkeys(names_in_code)
     positional = code.co_varnames[: code.co_argcount]
     defaults = dict(zip(reversed(positional), reversed(function.__defaults__ or ()), strict=False))
     for name, value in (defaults | (function.__kwdefaults__ or {}) | enclosed_by(function)).items():

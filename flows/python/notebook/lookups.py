@@ -1,7 +1,8 @@
-"""Read what an expression such as `config.SETTINGS["ward"]` stands for, without executing any of it.
+"""Resolve an expression such as `config.SETTINGS["ward"]` without executing any code.
 
 The other modules of this package inspect the user's source while the user's objects are in memory.
-`eval` could call a property or fill a `defaultdict`, so only stored attributes and items are followed.
+`eval` could call a property or add a key to a `defaultdict`, so only stored attributes and items
+are followed.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ from typing import Any
 from quorumlab.flows.python.imported.sources import is_own
 
 UNKNOWN = object()
-"""Stands for a value that only an execution would tell."""
+"""Marks a value that cannot be determined without executing code."""
 
 
 def value_at(node: ast.AST, variables: Mapping[str, Any]) -> Any:
-    """Return the value of a variable, an attribute or an item with a constant key, or else `UNKNOWN`.
+    """Return the value of a variable, attribute or item with a constant key, or else `UNKNOWN`.
 
     >>> value_at(ast.parse("a['b'][0]", mode="eval").body, {"a": {"b": [7]}})
     7
@@ -40,10 +41,10 @@ def attribute_of(owner: object, name: str) -> Any:
     """Return a stored attribute of an object or of its class, or else `UNKNOWN`."""
     if owner is UNKNOWN:
         return UNKNOWN
-    found = inspect.getattr_static(owner, name, UNKNOWN)
-    if isinstance(found, MemberDescriptorType) and not isinstance(owner, type):  # a slot
+    attribute = inspect.getattr_static(owner, name, UNKNOWN)
+    if isinstance(attribute, MemberDescriptorType) and not isinstance(owner, type):  # a slot
         return getattr(owner, name, UNKNOWN)
-    return found
+    return attribute
 
 
 def item_of(owner: object, key: object) -> Any:
@@ -63,7 +64,7 @@ def root_of(node: ast.AST) -> str | None:
 
 
 def iterated_by(items: ast.expr) -> ast.expr:
-    """Return the container that a loop goes through: `wards` for `wards.values()` and the like."""
+    """Return the container that a loop iterates over, such as `wards` for `wards.values()`."""
     match items:
         case ast.Call(ast.Attribute(container, "values" | "items"), []):
             return container
@@ -78,18 +79,21 @@ def word_of(node: ast.AST) -> str:
 
 
 def words_in(nodes: Iterable[ast.AST]) -> set[str]:
-    """Return the names of the variables and attributes among some nodes."""
+    """Return the names of the variables and attributes among the nodes."""
     return set(map(word_of, nodes))
 
 
 def module_of(value: object) -> str:
-    """Return the name of a module, or of the module that defines a function, a class or a value's class."""
+    """Return the name of a module, or of the module that defines a function, class or value.
+
+    For an instance, this is the module of its class.
+    """
     if isinstance(value, ModuleType):
         return value.__name__
     return str(getattr(value, "__module__", None) or type(value).__module__)
 
 
 def is_of_own_module(value: object) -> bool:
-    """Return whether a value is a module of the user's, or is defined in one."""
+    """Return whether a value is one of the user's modules, or is defined in such a module."""
     name = module_of(value)
     return name in sys.modules and is_own(sys.modules[name])

@@ -1,16 +1,19 @@
-"""Find where cells or a script have changed a module in a way that runs miss.
+"""Find changes that a notebook or script has made to a module, and that the runs would miss.
 
-Runs import the user's modules anew. After `import rates` and `rates.TABLE["a"] = 2` in a cell, the model
-gives other numbers by hand than in its runs. The values in memory do not always show this, because a model
-may fill such a table itself. So the executed statements are searched for:
+Runs import the user's modules again. After `import rates` and `rates.TABLE["a"] = 2` in a cell, the
+model gives different results in the notebook than in its runs. The values in memory do not always
+reveal this, because a model may fill such a table itself. So the executed statements are searched
+for:
 
-- assignments to an attribute or item of such a module, and calls such as `.update()` on its objects;
-- calls for their effect, such as `rates.load("b.yaml")`, if the function's source changes a global
-  variable or its own object.
+- assignments to an attribute or item of a user's module, and calls such as `.update()` on its
+  objects;
+- calls that are made for their side effects, such as `rates.load("b.yaml")`, if the function's
+  source modifies a global variable or `self`.
 
-The object may be named through an alias, as after `table = rates.TABLE`. `aliases_changed` finds those, and
-the model's file gets their present content. A later `reload` of the module undoes a change. The search
-reads only source, and can be wrong, so its findings are warnings.
+The object may be accessed through an alias, as after `table = rates.TABLE`. `aliases_changed` finds
+these objects, and the model file gets their current contents. A later `reload` of the module undoes
+a change. The search only reads source code and can be wrong, so it produces warnings rather than
+errors.
 """
 
 from __future__ import annotations
@@ -45,35 +48,35 @@ OWN_OBJECT = ("self", "cls")
 
 
 class LostChange(NamedTuple):
-    """A statement whose effect on a module the runs do not have."""
+    """A statement that changes a module in this process, but not in the runs."""
 
     statement: ast.AST
     file: str
-    """The user's file that the statement changes. Empty for a library."""
+    """The name of the user's file whose module is changed, or an empty string for a library."""
 
     def __str__(self) -> str:
         line = shortened(ast.unparse(self.statement).partition("\n")[0])
         if not self.file:
             return f"`{line}` does not reach the runs. Make this call inside the model."
         return (
-            f"`{line}` does not reach the runs, which import {self.file} anew. "
+            f"`{line}` does not reach the runs, which import {self.file} again. "
             "Make this change in that file or inside the model, or pass the value as a parameter."
         )
 
 
 class ChangedAlias(NamedTuple):
-    """A statement that changes a part of a module through another name."""
+    """A statement that modifies an object of a module through an alias."""
 
     statement: ast.AST
     value: object
-    """The part. If the name is the variable of a loop, all that the loop goes through."""
+    """The modified object. If the alias is a loop variable, the container that is iterated over."""
     file: str
 
 
 def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
-    """Return the statements like `ward["beds"] = 3`, where `ward` is `config.SETTINGS["ward"]`."""
+    """Return statements such as `ward["beds"] = 3`, where `ward` is `config.SETTINGS["ward"]`."""
     variables = cells.visible
-    found = []
+    aliases = []
     for statement in cells.executed:
         for name in filter(None, map(root_of, _changed_by(statement))):
             value = variables.get(name)
@@ -83,8 +86,10 @@ def aliases_changed(cells: Cells, parts: ModuleParts) -> list[ChangedAlias]:
             for loop in (node for node in cells.executed if isinstance(node, ast.For)):
                 if name in names_bound_by(loop.target) and statement in ast.walk(loop):
                     value = value_at(iterated_by(loop.iter), variables)
-            found.append(ChangedAlias(statement, value, Path(file_of(sys.modules[place[0]])).name))
-    return found
+            aliases.append(
+                ChangedAlias(statement, value, Path(file_of(sys.modules[place[0]])).name)
+            )
+    return aliases
 
 
 def lost_changes(
@@ -95,64 +100,84 @@ def lost_changes(
     aliases: Sequence[ChangedAlias] = (),
     copied: Collection[int] = (),
 ) -> list[LostChange]:
-    """Return the last change of each file that runs import.
+    """Return the changes that the runs miss.
 
-    `passed` objects reach them anyway, and so do those whose ids are `copied`.
+    These are the last change to each of the user's modules, and the library settings that cannot be
+    repeated.
+
+    Args:
+        cells: The notebook or script to search.
+        modules: The modules that the runs import.
+        passed: The objects that are passed as parameters. Changes to them do reach the runs.
+        set_up: The script's settings in other modules, of which the model file repeats some.
+        aliases: The result of `aliases_changed`.
+        copied: The IDs of the objects whose current contents are in the model file. Changes to them
+            reach the runs too.
     """
-    homes: dict[int, str] = {}
-    for source in (each for module in filter(is_own, modules) for each in sources_of(module)):
+    file_by_id: dict[int, str] = {}
+    for source in (source for module in filter(is_own, modules) for source in sources_of(module)):
         members = (v for v in vars(source.module).values() if not isinstance(v, ModuleType))
-        homes = dict.fromkeys(map(id, [source.module, *members]), source.path.name) | homes
-    found: dict[str, ast.AST] = {}
+        file_by_id = (
+            dict.fromkeys(map(id, [source.module, *members]), source.path.name) | file_by_id
+        )
+    last_changes: dict[str, ast.AST] = {}
     for statement in cells.executed:
         if set_up is not None and statement in set_up.carried:
             continue
-        own = [alias for alias in aliases if alias.statement is statement]
-        if own:
+        statement_aliases = [alias for alias in aliases if alias.statement is statement]
+        if statement_aliases:
             lost = (
-                a for a in own if id(a.value) not in copied and id(a.value) not in map(id, passed)
+                a
+                for a in statement_aliases
+                if id(a.value) not in copied and id(a.value) not in map(id, passed)
             )
-            found |= {alias.file: statement for alias in lost}
+            last_changes |= {alias.file: statement for alias in lost}
             continue
         match statement:
             case ast.Expr(ast.Call(function, [module])) if ast.unparse(function).endswith("reload"):
-                found.pop(homes.get(id(_owners(module, cells)[-1]), ""), None)
+                last_changes.pop(file_by_id.get(id(_owners(module, cells)[-1]), ""), None)
         for target in (*_changed_by(statement), *_setters_in(statement, cells)):
-            owners = [id(each) for each in _owners(target, cells) if each is not None]
-            if owners and owners[0] in homes and not {*owners} & {*map(id, passed)}:
-                found[homes[owners[0]]] = statement
+            owners = [id(owner) for owner in _owners(target, cells) if owner is not None]
+            if owners and owners[0] in file_by_id and not {*owners} & {*map(id, passed)}:
+                last_changes[file_by_id[owners[0]]] = statement
     of_libraries = [LostChange(statement, "") for statement in (set_up.left_out if set_up else ())]
-    return [LostChange(statement, file) for file, statement in found.items()] + of_libraries
+    return [LostChange(statement, file) for file, statement in last_changes.items()] + of_libraries
 
 
 def _setters_in(statement: ast.AST, cells: Cells) -> Iterator[ast.expr]:
-    """Yield the functions that a statement calls for their effect on their module, or as decorators."""
+    """Yield the state-changing functions that a statement calls or uses as decorators."""
     called = statement.decorator_list if isinstance(statement, DEFINITIONS) else []
     if isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call):
         called = [statement.value]
-    for each in called:
-        name = each.func if isinstance(each, ast.Call) else each
+    for expression in called:
+        name = expression.func if isinstance(expression, ast.Call) else expression
         if changes_state(_function_at(name, cells), set()):
             yield name
 
 
 def _function_at(name: ast.expr, cells: Cells) -> object:
-    """Return the function of a name such as `rates.load`, which may be an object's method."""
-    *owners, found = _owners(name, cells)
-    if found is None and isinstance(name, ast.Attribute):
-        found = inspect.getattr_static(owners[-1], name.attr, None)
-    return found
+    """Return the function or method that a name such as `rates.load` refers to."""
+    *owners, function = _owners(name, cells)
+    if function is None and isinstance(name, ast.Attribute):
+        function = inspect.getattr_static(owners[-1], name.attr, None)
+    return function
 
 
 def changes_state(value: object, seen: set[FunctionType]) -> bool:
-    """Return whether a function of a user's module changes a global variable or its own object."""
+    """Return whether a function from a user's module modifies a global variable or `self`.
+
+    Args:
+        value: The function, or an object that wraps it.
+        seen: The functions that have already been checked, to stop recursion. It is updated in
+            place.
+    """
     for function in set(functions_in(value)) - seen:
         code = function.__code__
         seen.add(function)
         if not is_own_file(code.co_filename):
             continue
         nodes = (node for node in ast.walk(tree_of(code)) if isinstance(node, FUNCTIONS))
-        for node in (each for each in nodes if is_source_of(each, code)):
+        for node in (candidate for candidate in nodes if is_source_of(candidate, code)):
             if _sets_something(node, function, seen):
                 return True
     return False
@@ -163,17 +188,19 @@ def _sets_something(
 ) -> bool:
     parts = list(ast.walk(node))
     local = {part.arg for part in parts if isinstance(part, ast.arg)} - set(OWN_OBJECT)
-    local |= {name for each in node.body for name in names_bound_by(each)}
+    local |= {name for statement in node.body for name in names_bound_by(statement)}
     targets = [target for part in parts for target in _changed_by(part)]
     calls = [p.value for p in parts if isinstance(p, ast.Expr) and isinstance(p.value, ast.Call)]
-    known = function.__globals__
+    global_variables = function.__globals__
     for call in calls:
         if ast.unparse(call.func).startswith(tuple(f"{name}._" for name in OWN_OBJECT)):
             return True  # a private method that is called for its effect
-        if isinstance(call.func, ast.Name) and changes_state(known.get(call.func.id), seen):
+        if isinstance(call.func, ast.Name) and changes_state(
+            global_variables.get(call.func.id), seen
+        ):
             return True
     roots = {re.split(r"\W", ast.unparse(target))[0] for target in targets} - local
-    values = (known[name] for name in roots & known.keys())
+    values = (global_variables[name] for name in roots & global_variables.keys())
     return (
         any(isinstance(part, ast.Global) for part in parts)
         or not roots.isdisjoint((*OWN_OBJECT, "globals"))
@@ -194,13 +221,13 @@ def _changed_by(statement: ast.AST) -> Iterator[ast.expr]:
 
 
 def _owners(node: ast.expr, cells: Cells) -> list[object]:
-    """Return the objects along `a.b.c`, as far as they are known without executing anything."""
+    """Return the objects along `a.b.c`, with None where that would require executing code."""
     match node:
         case ast.Name(name):
             return [cells.variables.get(name)]
         case ast.Attribute(owner, name):
-            found = _owners(owner, cells)
-            return [*found, getattr(found[-1], "__dict__", {}).get(name)]
+            outer_objects = _owners(owner, cells)
+            return [*outer_objects, getattr(outer_objects[-1], "__dict__", {}).get(name)]
         case ast.Subscript(owner):
             return [*_owners(owner, cells), None]
     return [None]

@@ -1,8 +1,8 @@
-"""Write a model of `__main__`, and values that no configuration can hold, to a file of the project.
+"""Write a model from `__main__`, and values that a configuration cannot store, to a Python file.
 
-Runs happen in other processes, which cannot import a notebook, and would miss what a script does under
-`if __name__ == "__main__":`. So they get a file that has the definitions which the model reaches, and the
-present values of the variables that it reads. From
+Runs execute in other processes, which cannot import a notebook, and would miss whatever a script
+does under `if __name__ == "__main__":`. So the runs get a file with the definitions that the model
+uses, and the current values of the variables that it reads. The script
 
     demand = np.ones(3)
     def simulate(staff): return {"income": staff * demand.mean()}
@@ -10,16 +10,17 @@ present values of the variables that it reads. From
         demand = np.full(3, 20.0)
         quorumlab.run(model=simulate, ...)
 
-comes `simulate_from_cells.py`, with `simulate` and `demand = array([20.0, 20.0, 20.0])`. From there on it is
-a model like any other: other values make another version of it.
+produces `simulate_from_cells.py`, with `simulate` and `demand = array([20.0, 20.0, 20.0])`. From
+then on, this file is a model like any other: different values make a different version of the
+model.
 
-The file's first line has a checksum of the rest. A file without it, or one that the user has edited, is
-never overwritten.
+The first line of the file has a checksum of the rest. A file without a checksum, or a file that the
+user has edited, is never overwritten.
 
-The file is source, and not a pickle. A pickle differs between processes, so no run would be reused
-after a restart. It would also hide paths, seeds and secrets from the checks that read code. Each
-definition is executed once more and compared with the original, and a difference is refused
-(`definitions.py`). `ways.py` decides whether a model gets such a file.
+The file is source code, not a pickle. A pickle differs between processes, so no run would be reused
+after a restart. A pickle would also hide paths, seeds and secrets from the checks that read code.
+Each written definition is executed and compared with the original, and the model is rejected if
+they differ (`definitions.py`). `ways.py` decides whether a model needs such a file.
 """
 
 from __future__ import annotations
@@ -60,57 +61,59 @@ from quorumlab.sim_core.versions.freeze import FROM_CELLS
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""
 POLICIES = "intervention.apply"
-"""Among the choices, the functions of an intervention. The lookup of each is its own `FILE.py:NAME`."""
+"""The key in `Choices` for the functions of an intervention. Instead of a lookup function, each of
+these has a separate `FILE.py:NAME` in `ModelFile.lookups`."""
 
 
 @dataclass(frozen=True)
 class ModelFile:
-    """A file that is ready to be written."""
+    """A generated model file that is ready to be written."""
 
     path: Path
     text: str
     model: str
-    """The name of the model in it, if it has one."""
+    """The name of the model in the file, or an empty string if the file has only values."""
     lookups: dict[str, str] = field(default_factory=dict)
     """For each parameter, the function that returns a value by its label, as `MODULE:NAME`."""
     generators: Sequence[str] = ()
     lost: Sequence[LostChange] = ()
-    """What cells have changed in other modules, and the file does not have."""
+    """The changes that cells have made to other modules, and that the file does not reproduce."""
     left_state: Sequence[str] = ()
-    """The variables in the file that may hold what an earlier call of the model has left."""
+    """The variables in the file that may hold state from an earlier call of the model."""
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
-        """Write the file, and keep other programs from replacing it until the block has stored its version.
+        """Write the file, and lock it for the `with` block, which stores the model's version.
 
-        Several processes may run one script at once, each with its own values.
+        The lock is needed because several processes may run one script at once, each with different
+        values.
 
         Raises:
-            UserError: as `write`, or a program on another host has replaced it.
+            UserError: `write` fails, or a program on another host has replaced the file.
         """
         import fcntl
 
         folder = os.open(self.path.parent, os.O_RDONLY)
         try:
-            with suppress(OSError):  # a file system without locks leaves only the check below
+            with suppress(OSError):  # on a file system without locks, rely on the check below
                 fcntl.flock(folder, fcntl.LOCK_EX)
             self.write()
             yield
             if self.path.read_text("utf-8").partition("\n")[2] != self.text:
                 raise ConfigurationError(
                     f"another program has written its model to {self.path} at the same moment",
-                    advice="Start this one again, or give each its own copy of the folder",
+                    advice="Start this program again, or give each program its own copy of the folder",
                 )
         finally:
-            with suppress(OSError):  # a fork may still have the folder open
+            with suppress(OSError):  # a forked process may still have the folder open
                 fcntl.flock(folder, fcntl.LOCK_UN)
             os.close(folder)
 
     def write(self) -> None:
-        """Write the file in place of an earlier one.
+        """Write the file, replacing an earlier generated file.
 
         Raises:
-            UserError: the user has made or changed a file of its name, or it cannot be written.
+            UserError: The user has created or edited a file of this name, or writing fails.
         """
         if os.path.lexists(self.path):
             head, _, rest = self.path.read_text("utf-8", errors="replace").partition("\n")
@@ -125,8 +128,8 @@ class ModelFile:
 
 
 def path_of_file(title: str, cells: Cells, model: object) -> Path:
-    """Return where the file for a model of `__main__`, or for None, is written."""
-    # Beside a script, the model finds its files from `__file__`.
+    """Return the path of the file for a model from `__main__`, or for values if `model` is None."""
+    # The file goes beside a script, so that paths relative to `__file__` keep working.
     folder = cells.script.path.parent if cells.script and model else project_folder()
     return folder / f"{title}{OF_CELLS}.py"
 
@@ -138,78 +141,84 @@ def model_file(
     passed: Sequence[object] = (),
     home: ModuleType | None = None,
 ) -> ModelFile:
-    """Return the file for a model of `__main__`, or for None, and for the values of parameters.
+    """Generate the file for a model from `__main__` and for objects among the parameter values.
 
-    `passed` objects reach the runs as parameters, with whatever was changed in them. `home` is the module
-    of a model that is imported.
+    Args:
+        title: The start of the file's name, usually the name of the model.
+        model: The function or class, or None if the file needs only parameter values.
+        choices: For each parameter that takes objects, its values by label.
+        passed: The objects that reach the runs as parameters, including any changes made to them.
+            Such changes therefore cause no warning.
+        home: The module of the model, if the runs import the model instead.
 
     Raises:
-        ConfigurationError: something that they need cannot be carried.
+        ConfigurationError: Something that the model or the values need cannot be copied.
     """
-    state = random.getstate()
+    random_state = random.getstate()
     cells = Cells.of(model)
     shared = dict[int, object]()
     path = path_of_file(title, cells, model)
-    drafted = partial(_drafted, cells, path, model, choices, shared)
+    write_draft = partial(_write_draft, cells, path, model, choices, shared)
     try:
         # The first draft shows which values are shared, and which modules the model uses.
-        writer, name, lookups = drafted(ModuleParts(cells, ()))
+        writer, name, lookups = write_draft(ModuleParts(cells, ()))
         modules = _with_imports(writer.draft.modules | ({home.__name__} if home else set()))
         set_up = SetUp(cells, cells.script, modules) if cells.script and model else None
         parts = ModuleParts(cells, modules)
         aliases = aliases_changed(cells, parts) if model else []
-        changed_parts = [each.value for each in aliases if parts.place_of(each.value)]
+        changed_parts = [alias.value for alias in aliases if parts.place_of(alias.value)]
         n_further_drafts = 0
         if shared or any(map(parts.place_of, writer.copied.values())):
             n_further_drafts = 1
-        if changed_parts or (set_up and set_up.carried):  # these may show more that is shared
+        if changed_parts or (set_up and set_up.carried):  # these may reveal more shared values
             n_further_drafts = 2
         for _ in range(n_further_drafts):
-            writer, name, lookups = drafted(parts, set_up, changed_parts)
+            writer, name, lookups = write_draft(parts, set_up, changed_parts)
     finally:
-        random.setstate(state)  # the draft has seeded generators from it
-        gc.collect()  # until then, its classes are among those of their bases
+        random.setstate(random_state)  # executing the draft has drawn seeds from it
+        gc.collect()  # removes the draft's classes from the `__subclasses__()` of their bases
     draft = writer.draft
-    own = _own(writer.draft.modules)
+    user_modules = _user_modules(writer.draft.modules)
     expect_no_secret([*draft.head, *draft.statements])
     left = left_state(cells, model, cells.blocks) if model else LeftState([], [])
     assigned = set_up.changed_names if set_up else set()
-    # These differ from their files on purpose, or since a call of the model has changed them.
+    # These variables may differ from their files: the script has set them on purpose, or a call of
+    # the model has changed them.
     changed = {
         *assigned,
-        *(key for each in left.changes for _, key in each.way if type(key) is str),
+        *(key for change in left.changes for _, key in change.way if type(key) is str),
     }
     changed |= parts.variables_with([*writer.copied.values(), *(c.holder for c in left.changes)])
-    for module in own:
+    for module in user_modules:
         expect_unchanged(sources_of(module), title, is_from_cells=True, carried=changed)
     first = [*_search_path(draft), *draft.head, *draft.imports]
     return ModelFile(
         path=path,
-        text=draft.first_line + _joined(["\n".join(first) + "\n", *draft.statements]),
+        text=draft.first_line + _join_statements(["\n".join(first) + "\n", *draft.statements]),
         model=name,
         lookups=lookups,
         generators=sorted(set(writer.generators)),
-        lost=lost_changes(cells, own, passed, set_up, aliases, writer.copied),
+        lost=lost_changes(cells, user_modules, passed, set_up, aliases, writer.copied),
         left_state=sorted({c.label for c in left.state if _is_written(c, writer, assigned)}),
     )
 
 
 def _with_imports(modules: set[str]) -> set[str]:
-    """Return the names of some modules, with those of all that the user's modules among them import."""
-    sources = [source for each in _own(modules) for source in sources_of(each)]
-    found = modules | {name for source in sources for name in source.imports()}
-    return found | {source.module.__name__ for source in sources}
+    """Return the module names, plus everything imported by the user's modules among them."""
+    sources = [source for module in _user_modules(modules) for source in sources_of(module)]
+    names = modules | {name for source in sources for name in source.imports()}
+    return names | {source.module.__name__ for source in sources}
 
 
 def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool:
-    """Return whether the file has a changed value. Otherwise the runs import it again."""
+    """Return whether the file contains a changed value. Otherwise the runs import it again."""
     cells = writer.cells
     holder = change.holder
     is_of_cells = holder is cells.variables or cells.has_defined(holder)
     return is_of_cells or id(holder) in writer.copied or change.way[-1][1] in assigned
 
 
-def _drafted(
+def _write_draft(
     cells: Cells,
     path: Path,
     model: object,
@@ -219,7 +228,7 @@ def _drafted(
     set_up: SetUp | None = None,
     changed_parts: Sequence[object] = (),
 ) -> tuple[Definitions, str, dict[str, str]]:
-    """Return what has written a draft, the name of the model in it, and the `lookups`."""
+    """Write a draft. Return its writer, the name of the model in the draft, and the lookups."""
     is_lazy = cells.variables.get("annotations") is __future__.annotations
     draft = Draft(path, cells.variables, has_lazy_annotations=is_lazy)
     writer = Definitions(cells, draft, shared, parts)
@@ -230,12 +239,12 @@ def _drafted(
         name = "" if model is None else writer.expression(model)
     for label, function in choices.get(POLICIES, {}).items():
         with refusing(f"the intervention {label}"):
-            own = writer.expression(function)
-            if not own.isidentifier():
-                code = own
-                own = draft.new_name(label if label.isidentifier() else "policy")
-                writer.add(f"{own} = {code}")
-        lookups[f"{POLICIES} {label}"] = f"{path}:{own}"
+            function_name = writer.expression(function)
+            if not function_name.isidentifier():
+                code = function_name
+                function_name = draft.new_name(label if label.isidentifier() else "policy")
+                writer.add(f"{function_name} = {code}")
+        lookups[f"{POLICIES} {label}"] = f"{path}:{function_name}"
     for parameter, values in choices.items():
         if parameter == POLICIES:
             continue
@@ -253,41 +262,48 @@ def _drafted(
 
 
 def expect_no_secret(statements: Iterable[str]) -> None:
-    """Check that a file would hold no key or password.
+    """Check that the statements contain no key or password.
 
     Raises:
-        ConfigurationError: it seems to.
+        ConfigurationError: A statement appears to contain a key or password.
     """
     for statement in statements:
         if is_secret("", statement.encode()):
             raise ConfigurationError(
                 f"`{re.split('[=(:]', statement)[0].strip()}` seems to hold a key or a password, and would "
-                "be stored with the model. Let the model read it from os.environ. If it is none, rename it"
+                "be stored with the model. Let the model read it from os.environ. "
+                "If it is not a secret, rename it"
             )
 
 
-def _own(names: Iterable[str]) -> list[ModuleType]:
-    """Return the user's modules among some, as far as they are loaded."""
+def _user_modules(names: Iterable[str]) -> list[ModuleType]:
+    """Return the loaded modules among `names` that belong to the user."""
     return [sys.modules[n] for n in sorted(names) if n in sys.modules and is_own(sys.modules[n])]
 
 
 def _search_path(draft: Draft) -> list[str]:
-    """Return the lines that let runs find the user's own modules where this process finds them."""
+    """Return the lines that extend `sys.path`, so that runs find the user's modules."""
     folders = set()
-    for source in (each for module in _own(draft.modules) for each in sources_of(module)):
+    for source in (
+        source for module in _user_modules(draft.modules) for source in sources_of(module)
+    ):
         package = source.module.__package__
         folders.add(source.path.parents[package.count(".") + 1 if package else 0])
-    for name in {each.partition(".")[0] for each in draft.modules} - sys.modules.keys():
-        found = PathFinder.find_spec(name)  # a function imports it when it is first called
-        if found is not None and found.origin and is_own_file(found.origin):
-            folders.add(Path(found.origin).parents[found.submodule_search_locations is not None])
+    for name in {
+        module_name.partition(".")[0] for module_name in draft.modules
+    } - sys.modules.keys():
+        spec = PathFinder.find_spec(name)  # a function imports it when it is first called
+        if spec is not None and spec.origin and is_own_file(spec.origin):
+            folders.add(Path(spec.origin).parents[spec.submodule_search_locations is not None])
     folders -= {draft.path.parent}
-    others = sorted({os.path.relpath(folder, project_folder()) for folder in folders} - {"."})
-    return ["import sys", f"sys.path[1:1] = {others!r}"] if others else []
+    relative_folders = sorted(
+        {os.path.relpath(folder, project_folder()) for folder in folders} - {"."}
+    )
+    return ["import sys", f"sys.path[1:1] = {relative_folders!r}"] if relative_folders else []
 
 
-def _joined(statements: list[str]) -> str:
-    """Return statements as a text, with empty lines around those of several lines."""
+def _join_statements(statements: list[str]) -> str:
+    """Join statements into a string, with blank lines around multi-line statements."""
     parts = (
         ("\n\n\n" if "\n" in before + text else "\n") + text.strip()
         for before, text in pairwise(["", *statements])

@@ -1,24 +1,26 @@
-"""Find the objects of a carried model that belong to another module, so that they stay the same objects.
+"""Find the objects of a copied model that belong to another module, to preserve their identity.
 
     ward = config.SETTINGS["ward"]
     def simulate(beds):
         ward["beds"] = beds
         return engine.go()          # reads config.SETTINGS
 
-If the model's file had `ward = {"beds": 10}`, the runs would write their parameter into a copy that
-`engine` never reads. So the file looks the *part* up at its *place* in the module, and then gives it the
-present content, because the script or a cell may have changed that:
+If the model file had `ward = {"beds": 10}`, the runs would write their parameter into a copy that
+`engine` never reads. An object such as `ward` is called a *module part*, and its access path in the
+module is a `Place`. The model file looks the part up by its access path. It then fills the part
+with the current contents, because the script or a cell may have changed them:
 
     ward = _existing({}, lambda: _config.SETTINGS["ward"])
     ward.clear()
     ward.update({"beds": 10})
 
-Parts are recognised by their identity, so it does not matter how the model got one: by a look-up, from a
-function, or inside another object. Only modules that the runs import anyway are searched. Of a library,
-only the variables that the script names are searched, since the others include caches.
+Parts are recognised by identity, so it does not matter how the model got a part: by a lookup, from
+a function, or inside another object. Only modules that the runs import anyway are searched. In a
+library, only the variables that the script mentions are searched, since the other variables include
+caches.
 
-What lies inside a part is written as a plain copy, unless something outside that part holds it too.
-Otherwise each row of a large table would need its own statements.
+An object inside a part is written as a plain copy, unless something outside that part also refers
+to it. Otherwise each row of a large table would need separate statements.
 """
 
 from __future__ import annotations
@@ -40,7 +42,8 @@ from quorumlab.flows.python.notebook.cells import Cells
 from quorumlab.flows.python.notebook.lookups import is_of_own_module, module_of, value_at, words_in
 
 Place = tuple[str, ...]
-"""A module's name, and the steps from there: `("config", ".SETTINGS", "['ward']")`."""
+"""An access path: a module's name and the steps from there, such as
+`("config", ".SETTINGS", "['ward']")`."""
 CONTAINERS = (dict, list, set, deque)
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes})
 DISPLAYS = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast.SetComp)
@@ -61,54 +64,63 @@ def {{name}}(new, *places):
         ):
             return found
     return new"""
-"""A function for the model's file. A place may be missing in a run, if a cell or a call has made it."""
+"""The source of the lookup function in the model file. The function tries several access paths,
+because a path may be missing in a run if a cell or a call of the model created it."""
 
 
 class ModuleParts:
-    """The places of the changeable objects in some modules."""
+    """The access paths of the mutable objects in a set of modules."""
 
     def __init__(self, cells: Cells, modules: Collection[str]) -> None:
-        """`modules` are the names of those that the runs import."""
+        """Search the named `modules`, which are the modules that the runs import."""
         self._cells = cells
         self._places: dict[int, Place] = {}
-        self._ways: dict[int, list[Place]] = {}
-        """For each object, its place in each of its holders."""
+        self._all_paths: dict[int, list[Place]] = {}
+        """For each object ID, an access path through each object that refers to it."""
         self._kept: list[object] = []
-        """The objects that have a place, so that their ids stay taken."""
+        """References to the objects that have an access path, so that their IDs are not reused."""
         self._assigned = {
             (id(value_at(target.value, cells.variables)), id(value_at(target, cells.variables)))
             for target, _ in self._assignments
             if isinstance(target, ast.Attribute | ast.Subscript)
         }
-        """The ids of holders, with what the cells have put into them. An import has something else there."""
+        """Pairs of IDs: a container or object, and a value that the cells have assigned into it.
+        After a fresh import, a different value is in that position."""
         roots = list(self._roots(modules))
-        # A call of the model may have stored a part in a second place, which a new import lacks.
-        # So the variables that functions assign go last, and those that the script names go first.
-        own = (sys.modules[name] for name in {place[0] for place, _ in roots})
-        reassigned = variables_of([Source(module) for module in own if is_own(module)])
+        # A call of the model may have stored a part under a second path, which a fresh import
+        # lacks. So variables that functions assign are searched last, and variables that the script
+        # mentions are searched first.
+        root_modules = (sys.modules[name] for name in {place[0] for place, _ in roots})
+        reassigned = variables_of([Source(module) for module in root_modules if is_own(module)])
         ranked: dict[tuple[bool, bool], list[tuple[Place, object]]] = {}
         for place, value in roots:
             name = place[1].removeprefix(".")
-            ranked.setdefault((name in reassigned, name not in self._named), []).append(
+            ranked.setdefault((name in reassigned, name not in self._mentioned_names), []).append(
                 (place, value)
             )
         for rank in sorted(ranked):
             self._search(ranked[rank])
 
     def place_of(self, value: object, inside: Place = ()) -> Place | None:
-        """Return the place of a part, unless only the part at the place `inside` holds it."""
+        """Return the access path of a module part, or None if the value is not a module part.
+
+        Args:
+            value: The object to look for.
+            inside: The access path of the part that is being written. If `value` is reachable only
+                through that part, the result is None too.
+        """
         place = self._places.get(id(value))
         if place is None or not _can_be_filled(value):
             return None
-        is_private = all(way[:-1][: len(inside)] == inside for way in self._ways[id(value)])
+        is_private = all(path[:-1][: len(inside)] == inside for path in self._all_paths[id(value)])
         return None if inside and is_private else place
 
     def places_of(self, value: object) -> list[Place]:
-        """Return the place of a part, and some others to try if an import has not made that one."""
-        return self._ways[id(value)][:MAX_PLACES]
+        """Return the access path of a part, followed by fallbacks in case an import lacks it."""
+        return self._all_paths[id(value)][:MAX_PLACES]
 
     def variables_with(self, values: Iterable[object]) -> set[str]:
-        """Return the names of the modules' variables and attributes that lead to some objects."""
+        """Return the names of the module variables and attributes on the paths to the objects."""
         places = (self._places.get(id(value), ()) for value in values)
         return {step[1:] for place in places for step in place if step.startswith(".")}
 
@@ -121,22 +133,24 @@ class ModuleParts:
         }
         for name in sorted({*modules, *libraries} & sys.modules.keys()):
             module = sys.modules[name]
-            is_users = is_own(module)
-            if not is_users and name not in libraries:
+            is_user_module = is_own(module)
+            if not is_user_module and name not in libraries:
                 continue
             for key, value in list(vars(module).items()):
-                is_searched = not key.startswith("__") and (is_users or key in self._named)
+                is_searched = not key.startswith("__") and (
+                    is_user_module or key in self._mentioned_names
+                )
                 if is_searched and (id(module), id(value)) not in self._assigned:
                     yield (name, f".{key}"), value
 
     def _search(self, roots: Iterable[tuple[Place, object]]) -> None:
-        """Give each object the shortest way to it as its place."""
+        """Search breadth-first, so that each object gets its shortest access path."""
         pending = deque(roots)
         while pending:
             place, value = pending.popleft()
             if type(value) in ATOMS or self._is_made_by_cells(value):
                 continue
-            self._ways.setdefault(id(value), []).append(place)
+            self._all_paths.setdefault(id(value), []).append(place)
             if id(value) not in self._places:
                 self._places[id(value)] = place
                 self._kept.append(value)
@@ -145,14 +159,14 @@ class ModuleParts:
                         pending.append(((*place, step), part))
 
     def _is_made_by_cells(self, value: object) -> bool:
-        """Return whether an object is the script's own, even if a module has been given it."""
+        """Return whether the cells created an object, even if a module now refers to it."""
         cells = self._cells
         is_defined = cells.has_defined(value) or cells.has_defined(type(value))
-        return is_defined or value is cells.variables or id(value) in self._displayed
+        return is_defined or value is cells.variables or id(value) in self._literal_container_ids
 
     @cached_property
-    def _displayed(self) -> set[int]:
-        """The ids of the containers whose last assignment has spelled them out, as in `A = [1]`."""
+    def _literal_container_ids(self) -> set[int]:
+        """The IDs of containers last assigned from a literal or comprehension, as in `A = [1]`."""
         last = {t.id: value for t, value in self._assignments if isinstance(t, ast.Name)}
         names = (name for name, value in last.items() if isinstance(value, DISPLAYS))
         return {id(self._cells.variables.get(name)) for name in names}
@@ -160,20 +174,20 @@ class ModuleParts:
     @cached_property
     def _assignments(self) -> list[tuple[ast.expr, ast.expr]]:
         """The target and the value of each assignment in the cells."""
-        found: list[tuple[ast.expr, ast.expr]] = []
+        assignments: list[tuple[ast.expr, ast.expr]] = []
         for node in self._cells.executed:
             if isinstance(node, ast.Assign):
-                found += [(target, node.value) for target in node.targets]
+                assignments += [(target, node.value) for target in node.targets]
             elif isinstance(node, ast.AnnAssign) and node.value is not None:
-                found.append((node.target, node.value))
-        return found
+                assignments.append((node.target, node.value))
+        return assignments
 
     @cached_property
     def _assigned_nodes(self) -> list[ast.AST]:
         return [node for _, value in self._assignments for node in ast.walk(value)]
 
     @cached_property
-    def _named(self) -> set[str]:
+    def _mentioned_names(self) -> set[str]:
         """The names that the cells import, or use in their assignments."""
         return words_in(self._assigned_nodes) | {name for _, name in self._cells.imported.values()}
 
@@ -185,7 +199,7 @@ class ModuleParts:
 
 
 def source_of(start: str, steps: Iterable[str]) -> str:
-    """Return the expression that takes some steps from a variable.
+    """Return the expression that applies the steps of an access path to a variable.
 
     >>> source_of("config", [".WARDS", _step_to(object(), 2)])
     '[*config.WARDS.values()][2]'
@@ -196,15 +210,15 @@ def source_of(start: str, steps: Iterable[str]) -> str:
 
 
 def parts_in(value: Any) -> Iterator[tuple[str, object]]:
-    """Yield what an object holds, apart from numbers and strings, each with the source of the step to it.
+    """Yield the access step and value of each item and attribute, except numbers and strings.
 
     >>> list(parts_in({"a": [1], "b": 2}))
     [("['a']", [1])]
     """
     if isinstance(value, ModuleType) or module_of(type(value)).startswith(("numpy", "pandas")):
         return
-    is_users = is_of_own_module(value) or module_of(value) == "__main__"
-    if isinstance(value, type | FunctionType) and not is_users:
+    is_user_code = is_of_own_module(value) or module_of(value) == "__main__"
+    if isinstance(value, type | FunctionType) and not is_user_code:
         return
     if isinstance(value, dict):
         for index, (key, part) in enumerate(list(dict.items(value))):
@@ -217,25 +231,27 @@ def parts_in(value: Any) -> Iterator[tuple[str, object]]:
 
 
 def all_parts(value: object, is_leaf: Callable[[object], bool] | None = None) -> Iterator[object]:
-    """Yield a value and all that it holds, directly or not, each once. A leaf is not opened.
+    """Yield a value and everything that it contains, recursively, each object once.
+
+    The contents of an object for which `is_leaf` returns true are skipped.
 
     >>> list(all_parts([[1], ([2],)], is_leaf=lambda each: isinstance(each, tuple)))
     [[[1], ([2],)], [1], ([2],)]
     """
     pending = [value]
     seen = {id(value)}
-    for each in pending:
-        yield each
-        if is_leaf is None or not is_leaf(each):
-            parts = {id(part): part for _, part in parts_in(each) if id(part) not in seen}
+    for current in pending:
+        yield current
+        if is_leaf is None or not is_leaf(current):
+            parts = {id(part): part for _, part in parts_in(current) if id(part) not in seen}
             seen |= parts.keys()
-            pending += parts.values()  # the list is the queue
+            pending += parts.values()  # the list grows during the loop
 
 
 def _step_to(key: object, index: int) -> str:
-    """Return the step to an item of a dictionary. A key without a literal is found by its position."""
+    """Return the access step to a dictionary item, by position if the key has no literal."""
     keys = key if type(key) is tuple else (key,)
-    if all(type(each) in (str, int, bool, type(None)) for each in keys):
+    if all(type(element) in (str, int, bool, type(None)) for element in keys):
         return f"[{key!r}]"
     return f"{BY_POSITION}{index}]"
 
@@ -247,14 +263,16 @@ def _attributes_of(value: Any) -> dict[str, object]:
         if "__slots__" in vars(base):
             slots = (n for n, m in vars(base).items() if isinstance(m, MemberDescriptorType))
             stored |= {name: getattr(value, name, None) for name in slots}
-    found = {k: v for k, v in stored.items() if str(k).isidentifier() and not k.startswith("__")}
+    attributes = {
+        k: v for k, v in stored.items() if str(k).isidentifier() and not k.startswith("__")
+    }
     if isinstance(value, FunctionType):
-        found |= {"__defaults__": value.__defaults__, "__kwdefaults__": value.__kwdefaults__}
-    return found
+        attributes |= {"__defaults__": value.__defaults__, "__kwdefaults__": value.__kwdefaults__}
+    return attributes
 
 
 def _can_be_filled(value: object) -> bool:
-    """Return whether an object can change, so that its identity matters."""
+    """Return whether an object is mutable, so that its identity matters."""
     if isinstance(value, np.ndarray):
         return value.flags.writeable
     if isinstance(value, (*CONTAINERS, np.random.Generator, np.random.RandomState)):

@@ -1,8 +1,8 @@
 """Describe functions and classes, so that a copy can be compared with its original.
 
-`==` cannot do that: two functions are never equal, and the instances of a copied class have another
-type. An *outline* is made of plain values instead: the names of classes, the instructions and defaults
-of functions, and the contents of containers and arrays.
+`==` cannot do that: two functions are never equal, and the instances of a copied class have a
+different type. An *outline* consists of plain values instead: the names of classes, the
+instructions and defaults of functions, and the contents of containers and arrays.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ ANNOTATE = "__annotate_func__"
 
 
 def members_of(owner: Any) -> dict[str, Any]:
-    """Return the attributes of a class or function, without the records of Python and libraries."""
+    """Return the attributes of a class or function, without internals of Python and libraries."""
     is_enum = isinstance(owner, EnumType)
     private = "_" if is_enum else ("__", "_abc_")
     members = {
@@ -39,44 +39,44 @@ def members_of(owner: Any) -> dict[str, Any]:
 
 
 def enclosed_by(function: FunctionType) -> dict[str, Any]:
-    """Return the variables of the function around a function, as far as that one reads them."""
+    """Return the closure variables of a function, by name."""
     pairs = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
     return {name: cell.cell_contents for name, cell in pairs if cell != CellType()}
 
 
 def outline(value: Any, depth: int = 0) -> object:
-    """Return the code and data in a value. Of a class, return only the name."""
+    """Return a comparable description of a value's code and data. A class gives only its name."""
     if isinstance(value, type):
         return value.__name__
     if isinstance(value, FunctionType) and value.__globals__.get("__name__", "").startswith(
         "IPython."
     ):
-        value = getattr(value, "__wrapped__", value)  # the runs get the builtin behind its `open`
+        value = getattr(value, "__wrapped__", value)  # runs get the builtin, not IPython's `open`
     if isinstance(value, Enum):
         return value.name, outline(value.value, depth + 1)
     if value is None or isinstance(value, Number | str | bytes | PurePath | date):
         return repr(value)
     if isinstance(value, set | frozenset):
         return sorted(repr(outline(item, depth + 1)) for item in value)
-    parts = _parts(value) if depth < MAX_DEPTH else []
-    code = _whatever_its_lines(value.__code__) if isinstance(value, FunctionType) else None
+    parts = _contents_of(value) if depth < MAX_DEPTH else []
+    code = _layout_free_instructions(value.__code__) if isinstance(value, FunctionType) else None
     return outline(type(value)), code, [outline(part, depth + 1) for part in parts]
 
 
-def _whatever_its_lines(code: CodeType) -> list[object]:
-    """Return the instructions that code has after `ast.unparse`. Python's jumps depend on line breaks."""
-    own = instructions(code)
-    for as_written, unparsed in _both_ways(tree_of(code)):
-        if as_written.co_name == code.co_name and instructions(as_written) == own:
+def _layout_free_instructions(code: CodeType) -> list[object]:
+    """Return the code's instructions after `ast.unparse`, as jumps depend on line breaks."""
+    original = instructions(code)
+    for as_written, unparsed in _compile_original_and_unparsed(tree_of(code)):
+        if as_written.co_name == code.co_name and instructions(as_written) == original:
             return instructions(unparsed)
-    return own
+    return original
 
 
 @lru_cache(maxsize=1_000)
-def _both_ways(tree: ast.Module) -> list[tuple[CodeType, CodeType]]:
+def _compile_original_and_unparsed(tree: ast.Module) -> list[tuple[CodeType, CodeType]]:
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     try:
-        with warnings.catch_warnings(action="ignore"):  # the cell has shown them
+        with warnings.catch_warnings(action="ignore"):  # already shown when the cell ran
             first = compile(tree, "", "exec", flags, dont_inherit=True)
             second = compile(ast.unparse(tree), "", "exec", flags, dont_inherit=True)
         return list(zip(codes_in(first), codes_in(second), strict=True))
@@ -84,12 +84,12 @@ def _both_ways(tree: ast.Module) -> list[tuple[CodeType, CodeType]]:
         return []
 
 
-def _parts(value: Any) -> list[object]:
+def _contents_of(value: Any) -> list[object]:
     if isinstance(value, list | tuple):
         return list(value)
     if isinstance(value, dict):
         return [*value, *value.values()]
-    if hasattr(type(value), "to_numpy"):  # of pandas
+    if hasattr(type(value), "to_numpy"):  # a pandas object
         return [value.to_numpy()]
     if isinstance(value, np.ndarray):
         return [value.tolist() if value.dtype.hasobject else value.tobytes()]

@@ -1,4 +1,4 @@
-"""The output of an experiment in a notebook: one display that is updated."""
+"""Show the progress of an experiment in a notebook, as one display that is updated in place."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ MAX_STATEMENTS = 2
 
 
 class NotebookProgress(Terminal):
-    """Shows a bar, and then the answer. All that a terminal would show is behind a click."""
+    """Shows a progress bar and then the answer, with the terminal output in a collapsed section."""
 
     def __init__(self) -> None:
         self._events = running_shell().events
@@ -45,7 +45,7 @@ class NotebookProgress(Terminal):
         self._failure = ""
         self._edits = list[str]()
         self._warnings = list[str]()
-        self._found: Findings | None = None
+        self._findings: Findings | None = None
         self._is_over = False
         self._next_update = 0.0
         self._publish(self._content())
@@ -61,22 +61,22 @@ class NotebookProgress(Terminal):
         self._update()
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """Show the experiment's name and size."""
+        """Record the experiment's name and size for the display."""
         super().planned(plan, committed)
         self._name = plan.name
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
-        """Move the bar, and show the means so far."""
+        """Advance the progress bar, and show the means so far."""
         super().provisional(table)
         if time.monotonic() >= self._next_update:
             self._update()
 
     def _show_table(self, table: Callable[[], ReportTable | None]) -> None:
-        found = table()
-        if found:
+        current_table = table()
+        if current_table:
             text = io.StringIO()
             console = _plain_console(text)
-            console.print(at_a_glance(found, console, TABLE_LINES))
+            console.print(at_a_glance(current_table, console, TABLE_LINES))
             self._table = text.getvalue()
 
     def warn(self, text: str) -> None:
@@ -85,14 +85,14 @@ class NotebookProgress(Terminal):
         self._update()
 
     def changed(self, found: Findings, session: Session) -> None:
-        """Show what an edit has done."""
+        """Show how an edit has changed the results."""
         super().changed(found, session)
         self._edits.append(". ".join([found.answer.heading, *found.answer.texts[:1]]))
 
     def compared(self, outcome: Outcome) -> None:
         """Show the first findings in place of the provisional means."""
         super().compared(outcome)
-        self._found = outcome.conclusion
+        self._findings = outcome.conclusion
         self._table = ""
         self._update()
 
@@ -118,18 +118,18 @@ class NotebookProgress(Terminal):
         self._update()
 
     def give_way_to(self, results: object) -> None:
-        """Drop the answer if the cell ends by showing these results, which have it too."""
+        """Hide the answer if the cell ends by displaying `results`, which would repeat it."""
 
         def after_cell(ended: object) -> None:
             self._events.unregister(CELL_ENDED, after_cell)
             if getattr(ended, "result", None) is results:
-                self._found = None
+                self._findings = None
                 self._update()
 
         self._events.register(CELL_ENDED, after_cell)
 
     def _update(self) -> None:
-        if threading.current_thread() is self._thread:  # only it belongs to the cell
+        if threading.current_thread() is self._thread:  # other threads are not part of the cell
             self._next_update = time.monotonic() + UPDATE_SECONDS
             self._publish(self._content(), update=True)
 
@@ -137,9 +137,11 @@ class NotebookProgress(Terminal):
         line = f"{self._name}: {self._state}" if self._name else self._state
         if self._n_runs and not self._is_over:
             line += f", {self._n_ended:,} of {self._n_runs:,} runs"
-        headline, doubts = (self._found.headline, self._found.warnings) if self._found else ((), ())
-        statements = [*(each.text for each in headline[:MAX_STATEMENTS]), *self._edits]
-        warnings = dict.fromkeys([*self._warnings, *map(str, doubts)])
+        headline, finding_warnings = (
+            (self._findings.headline, self._findings.warnings) if self._findings else ((), ())
+        )
+        statements = [*(statement.text for statement in headline[:MAX_STATEMENTS]), *self._edits]
+        warnings = dict.fromkeys([*self._warnings, *map(str, finding_warnings)])
         html = self._template.render(
             line=line,
             share=None if self._is_over else self._done / self._total,

@@ -1,14 +1,15 @@
-"""Tell whether the top level of a script gives each run the values that it has given this process.
+"""Determine whether a script's top level gives each run the same values as it gave this process.
 
-A run that imports a script executes its top level again. That is harmless for `PRICES = np.ones(3)`, but
-not for these lines:
+A run that imports a script executes its top level again. That is harmless for
+`PRICES = np.ones(3)`, but not for these lines:
 
-    NOISE = random.random()             # chance: each run would have another value
+    NOISE = random.random()          # random: each run would have a different value
     TOWN = networkx.gnm_random_graph(9, 20)
-    BEDS = int(os.environ["BEDS"])      # the surroundings: runs with the old value would be reused
+    BEDS = int(os.environ["BEDS"])   # external input: runs with the old value would be reused
 
-A draw with a fixed seed is the same everywhere. A function of a library that is not listed here may do
-anything, so it counts as chance. The user's own functions are read like the script.
+A draw with a fixed seed is the same in every process. A function from a library that is not listed
+here may do anything, so it counts as random. The user's functions are analysed in the same way as
+the script.
 """
 
 from __future__ import annotations
@@ -42,25 +43,26 @@ STEADY_PACKAGES = frozenset(
     | {"io", "_io", "_thread", "posix", "posixpath", "genericpath", "warnings"}
     | {"attr", "networkx", "numba", "numpy", "pandas", "pydantic", "scipy", "simpy", "yaml"}
 )
-"""Apart from their draws, the functions of these packages give the same values in every process."""
+"""Packages whose functions give the same values in every process, apart from random draws."""
 OF_A_PROCESS = frozenset(
     {"mkdtemp", "mkstemp", "TemporaryDirectory", "NamedTemporaryFile", "getpid", "uuid4"}
     | {"time", "time_ns", "perf_counter", "monotonic", "now"}
 )
-"""What these return is meant for one process. Workers must not share it, and it is new at each start."""
+"""Functions whose results belong to one process. Workers must not share these results, and they
+differ at each start."""
 SURROUNDINGS = frozenset(
     {"environ", "getenv", "today", "gethostname", "read_sql", "read_sql_query", "read_sql_table"}
 )
-"""What these return can change while all files stay the same."""
+"""Names of external inputs, which can change while all files stay the same."""
 GENERATORS = (random.Random, np.random.Generator, np.random.RandomState)
 SEEDING = ("seed", "Random", "default_rng", "RandomState", "SeedSequence", "PCG64", "Generator")
 SEED_PARAMETERS = frozenset({"seed", "random_state", "rng"})
 DRAWING = ("sample", "rvs", "urandom", "SystemRandom")
-"""Functions that draw, although their module does not show it."""
+"""Functions that draw random numbers, although that is not evident from their module."""
 
 
 def has_chance(nodes: Sequence[ast.AST], variables: Mapping[str, Any]) -> bool:
-    """Return whether some nodes may draw without a fixed seed, or call a library that is not known."""
+    """Return whether the nodes may draw without a fixed seed, or call an unknown library."""
     calls = [node for node in nodes if isinstance(node, ast.Call)]
     seeded = {_generator_behind(c, variables) for c in calls if word_of(c.func) == "seed"}
     is_seeding = any(word_of(call.func) in SEEDING or _seeds_of(call) for call in calls)
@@ -70,14 +72,19 @@ def has_chance(nodes: Sequence[ast.AST], variables: Mapping[str, Any]) -> bool:
 
 
 def reads_surroundings(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether some nodes read the environment, the date or a server."""
+    """Return whether the nodes read the environment, the date or a server."""
     strings = (node.value for node in nodes if isinstance(node, ast.Constant))
-    has_url = any(isinstance(each, str) and each.startswith("http") for each in strings)
+    has_url = any(isinstance(string, str) and string.startswith("http") for string in strings)
     return has_url or bool(words_in(nodes) & SURROUNDINGS)
 
 
 def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
-    """Return whether values from the user's modules may vary. `words` name the functions that are called."""
+    """Return whether values from the user's modules may differ between imports.
+
+    Args:
+        modules: The user's modules. The user's modules that they import are checked too.
+        words: The names that the script uses. Functions with these names count as called.
+    """
     sources = [source for module in modules for source in sources_of(module)]
     executed = {source: list(outside_functions(source.tree)) for source in sources}
     waiting = [(s, n) for s in sources for n in ast.walk(s.tree) if isinstance(n, DEFINITIONS)]
@@ -86,7 +93,7 @@ def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
         called = [(source, node) for source, node in waiting if node.name in words]
         if not called:
             break
-        waiting = [each for each in waiting if each not in called]
+        waiting = [definition for definition in waiting if definition not in called]
         for source, node in called:
             executed[source] += ast.walk(node)
     return any(
@@ -97,11 +104,11 @@ def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
 
 def holds_generator(value: object) -> bool:
     """Return whether a value is or holds a random generator."""
-    return any(isinstance(each, GENERATORS) for each in all_parts(value))
+    return any(isinstance(part, GENERATORS) for part in all_parts(value))
 
 
 def outside_functions(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the nodes that are executed with a statement, which excludes the bodies of its functions."""
+    """Yield the nodes that are executed with a statement, which excludes function bodies."""
     yield node
     for child in ast.iter_child_nodes(node):
         if not (isinstance(node, FUNCTIONS) and child in node.body):
@@ -111,7 +118,7 @@ def outside_functions(node: ast.AST) -> Iterator[ast.AST]:
 def _may_draw(call: ast.Call, variables: Mapping[str, Any], seeded: set[str | None]) -> bool:
     name = word_of(call.func)
     if name in SEEDING:
-        seeds = [*call.args, *(each.value for each in call.keywords)]
+        seeds = [*call.args, *(keyword.value for keyword in call.keywords)]
         return not seeds or ast.unparse(seeds[0]) == "None"
     generator = _generator_behind(call, variables)
     if generator is not None:
@@ -138,8 +145,8 @@ def _generator_behind(call: ast.Call, variables: Mapping[str, Any]) -> str | Non
 
 
 def _seeds_of(call: ast.Call) -> list[ast.expr]:
-    given = (each.value for each in call.keywords if each.arg in SEED_PARAMETERS)
-    return [each for each in given if ast.unparse(each) != "None"]
+    seeds = (keyword.value for keyword in call.keywords if keyword.arg in SEED_PARAMETERS)
+    return [seed for seed in seeds if ast.unparse(seed) != "None"]
 
 
 def _takes_seed(callee: object) -> bool:

@@ -1,7 +1,8 @@
-"""The script that is running, and how far it has come.
+"""Identify the running script, and which of its statements have been executed.
 
-`__main__` with a `.py` file need not be a script: marimo and VS Code's `# %%` cells set `__file__` too.
-So a script is recognised by the call stack, on which the top level of that very file is at work.
+A `__main__` with a `.py` file need not be a script: marimo and VS Code's `# %%` cells set
+`__file__` too. So a script is recognised by the call stack, which must contain the top level of
+that same file.
 """
 
 from __future__ import annotations
@@ -31,11 +32,11 @@ class Script:
     path: Path
     tree: ast.Module
     calls: tuple[Position, ...]
-    """Where its calls on the stack end, from the top level inwards."""
+    """The end position of each of the script's calls on the stack, the outermost first."""
 
     @classmethod
     def running_in(cls, variables: dict[str, Any]) -> Script | None:
-        """Return the script that has these variables, or None if they are those of cells or a prompt."""
+        """Return the script with these global variables, or None for a notebook or a prompt."""
         file = variables.get("__file__")
         if not isinstance(file, str) or not file.endswith(".py") or "_ih" in variables:
             return None
@@ -51,44 +52,50 @@ class Script:
     @cached_property
     def guarded(self) -> list[ast.stmt]:
         """The statements under `if __name__ == "__main__":`."""
-        return [each for node in self.tree.body if is_guard(node) for each in node.body]
+        return [statement for node in self.tree.body if is_guard(node) for statement in node.body]
 
     @cached_property
     def imported(self) -> list[ast.stmt]:
-        """The statements that an import would execute. Empty if that would start the experiment again."""
-        if not any(_contains(each, self.calls[0]) for each in self.guarded):
+        """The statements that an import would execute.
+
+        The list is empty if an import would start the experiment again.
+        """
+        if not any(_contains(statement, self.calls[0]) for statement in self.guarded):
             return []
         return [node for node in self.tree.body if not is_guard(node)]
 
     @cached_property
     def passed(self) -> list[ast.stmt]:
-        """The statements that have certainly been executed: those before the call, in its own blocks."""
-        found = (each for call in self.calls for each in _before(self.tree, call))
-        return list(dict.fromkeys(found))
+        """The statements that have certainly run: those before the call in its enclosing blocks."""
+        statements = (
+            statement for call in self.calls for statement in _statements_before(self.tree, call)
+        )
+        return list(dict.fromkeys(statements))
 
     @cached_property
     def called(self) -> list[ast.FunctionDef | ast.AsyncFunctionDef]:
-        """The functions that do the script's own work, such as `main()` and `load_data()`.
+        """The functions that are part of the script's own flow, such as `main()` and `load_data()`.
 
-        They are on the call stack, or called for their effects: as a whole statement.
+        These are the functions on the call stack, and the functions that are called as a whole
+        statement, for their side effects.
         """
         functions = {node.name: node for node in ast.walk(self.tree) if isinstance(node, FUNCTIONS)}
-        found = [
+        called_functions = [
             f for f in functions.values() if any(_contains(f, call) for call in self.calls[1:])
         ]
-        pending: list[ast.AST] = [self.tree, *found]
+        pending: list[ast.AST] = [self.tree, *called_functions]
         while pending:
             for node in statements_in(pending.pop(), FUNCTIONS):
                 match node:
                     case ast.Expr(ast.Call(ast.Name(name))) if name in functions:
-                        if functions[name] not in found:
-                            found.append(functions[name])
+                        if functions[name] not in called_functions:
+                            called_functions.append(functions[name])
                             pending.append(functions[name])
-        return found
+        return called_functions
 
 
 def statements_in(node: ast.AST, unopened: tuple[type, ...] = ()) -> Iterator[ast.AST]:
-    """Yield the statements in a node, in their order, but not those inside `unopened` kinds of them."""
+    """Yield the statements in a node in order, without entering nodes of the `unopened` types."""
     for child in ast.iter_child_nodes(node):
         if not isinstance(child, ast.expr):
             yield child
@@ -98,7 +105,7 @@ def statements_in(node: ast.AST, unopened: tuple[type, ...] = ()) -> Iterator[as
 
 def _position_of(frame: FrameType) -> Position:
     instructions = list(frame.f_code.co_positions())
-    _, line, _, column = instructions[frame.f_lasti // 2]  # each has two bytes
+    _, line, _, column = instructions[frame.f_lasti // 2]  # an instruction has two bytes
     return line or frame.f_lineno, column or 0
 
 
@@ -107,12 +114,14 @@ def _contains(node: ast.stmt, position: Position) -> bool:
     return (node.lineno, node.col_offset) <= position <= end
 
 
-def _before(node: ast.AST, position: Position) -> Iterator[ast.stmt]:
-    """Yield the statements before a position, in the block that has it and in the blocks around that."""
+def _statements_before(node: ast.AST, position: Position) -> Iterator[ast.stmt]:
+    """Yield the statements before a position, in its block and in all enclosing blocks."""
     for field in ("body", "orelse", "handlers", "finalbody"):
         block = getattr(node, field, [])
         for n_earlier, child in enumerate(block):
             if _contains(child, position):
-                yield from (each for each in block[:n_earlier] if isinstance(each, ast.stmt))
-                yield from _before(child, position)
+                yield from (
+                    earlier for earlier in block[:n_earlier] if isinstance(earlier, ast.stmt)
+                )
+                yield from _statements_before(child, position)
                 return

@@ -1,24 +1,26 @@
-"""Write the present value of a variable as Python source.
+"""Write the current value of a variable as Python source.
 
-Objects are taken apart as for `pickle`, by `__reduce_ex__`. Unlike a pickle, the text is the same in every
-process, so runs are reused after a restart. It can also be read, and searched for paths and secrets.
+Objects are decomposed with `__reduce_ex__`, as `pickle` does. Unlike a pickle, the source is the
+same in every process, so runs are reused after a restart. The source can also be read, and searched
+for paths and secrets.
 
-`expression` returns the source of a value. What needs more than an expression is first added to the
-draft as statements:
+`expression` returns the source of a value. If a value needs more than an expression, the necessary
+statements are first added to the draft:
 
-    [1, 2.5]                    a literal
-    np.sqrt                     `from numpy import sqrt as _sqrt`, and then `_sqrt`
-    an instance of `Shop`       a statement that makes it, one that sets its attributes, and then `_shop`
+    [1, 2.5]                a literal
+    np.sqrt                 `from numpy import sqrt as _sqrt`, and then `_sqrt`
+    an instance of `Shop`   statements that create it and set its attributes, and then `_shop`
 
-Three things need care:
+Three cases need care:
 
-- An object may be a part of another module, such as `config.SETTINGS["ward"]`. It is then looked up there
-  and filled, instead of being made (`module_parts.py`).
-- If two variables hold the same list, the model may change it through one and read it through the
-  other. Such a *shared* container must be written once, under a name. That shows only when it is reached
-  for the second time, so `model_file.py` then writes the draft again.
-- The text must not depend on chance, or the model would get a new version at each start. So sets of
-  texts are sorted, and caches that libraries fill on reading are left out.
+- An object may belong to another module, such as `config.SETTINGS["ward"]`. The file then looks the
+  object up in that module and fills it, instead of creating it (`module_parts.py`).
+- If two variables refer to the same list, the model may modify the list through one variable and
+  read it through the other. Such a *shared* container must be written once, under a name. Sharing
+  is only detected when the container is reached a second time, so `model_file.py` then writes the
+  draft again.
+- The source must be deterministic, or the model would get a new version at each start. So sets of
+  strings are sorted, and caches that libraries fill on access are left out.
 """
 
 from __future__ import annotations
@@ -57,7 +59,8 @@ from quorumlab.flows.python.notebook.outline import outline
 from quorumlab.sim_core.system.folders.project import project_folder
 
 MAX_READABLE = 1_000
-"""Longer arrays and bytes are compressed."""
+"""The maximum length of arrays and bytes that are written as literals. Longer ones are
+compressed."""
 PROTOCOL = 4
 CHUNK_BYTES = 2**20
 IN_THE_MODEL = "Create it inside the model, and delete the one outside with `del`"
@@ -69,22 +72,31 @@ class Values(ABC):
     def __init__(
         self, cells: Cells, draft: Draft, shared: dict[int, object], parts: ModuleParts
     ) -> None:
-        """`shared` are the containers that are reached twice, by id. If it grows, write again."""
+        """Set up a writer for one draft.
+
+        Args:
+            cells: The notebook or script that has the values.
+            draft: The draft to which statements are added.
+            shared: The containers that are reached more than once, by ID. The writer adds to this
+                dictionary. If it has grown, the draft must be written again.
+            parts: The objects that belong to other modules.
+        """
         self.cells = cells
         self.draft = draft
         self._shared = shared
         self.names: dict[int, tuple[str, object]] = {}
-        """The name of each object that has one, by id. The object is kept, so its id stays taken."""
+        """The name of each named object, by ID. The object is stored too, so its ID is not
+        reused."""
         self.copied: dict[int, object] = {}
-        """The changeable objects whose present content is written, by id."""
+        """The mutable objects whose current contents are written, by ID."""
         self._seen: dict[int, object] = {}
         self._parts = parts
         self._inside: Place = ()
-        """The place of the part whose content is being written."""
+        """The access path of the module part whose contents are being written."""
         self._originals: dict[int, object] = {}
-        """What the copies of `as_it_is` stand for, by the ids of the copies."""
+        """The original of each copy that `stand_in_for` has made, by the ID of the copy."""
         self._existing = ""
-        """The name of the file's function that looks parts up."""
+        """The name of the function in the model file that looks up module parts."""
         self._roots = {project_folder()} if cells.script else set()
         """The folders of which each run of a script gets a private copy."""
         if cells.script and not draft.path.is_relative_to(project_folder()):
@@ -93,17 +105,22 @@ class Values(ABC):
 
     @abstractmethod
     def definition(self, value: Any, name: str) -> str | None:
-        """Return an expression for a definition from a cell, or a generator; None for other values."""
+        """Return an expression for a definition from a cell or a random generator, or else None."""
 
     @abstractmethod
     def add(self, statement: str) -> None:
         """Add a statement to the draft."""
 
     def expression(self, value: Any, name: str = "") -> str:
-        """Return an expression for a value. If that needs a name of its own, it gets `name`.
+        """Return an expression for a value.
+
+        Args:
+            value: The object to write.
+            name: The variable name to use if the value needs a name. By default, a private name is
+                generated.
 
         Raises:
-            CannotCarry: the value cannot be made again in another process.
+            CannotCarry: The value cannot be recreated in another process.
         """
         kind = type(value)
         if kind is float and not math.isfinite(value):
@@ -116,7 +133,7 @@ class Values(ABC):
         if kind in (type(None), bool, int, float, str, bytes):
             return repr(value)
         if kind is tuple:
-            items = self._listed(value)
+            items = self._join_expressions(value)
             return f"({items},)" if len(value) == 1 else f"({items})"
         if id(value) in self.names:
             return self.names[id(value)][0]
@@ -130,10 +147,14 @@ class Values(ABC):
         return self.definition(value, name) or self._constant(value) or self._object(value, name)
 
     def existing(self, value: object, new: str) -> str | None:
-        """Return an expression for the object in its module, if a value is a part of one.
+        """Return an expression that looks up a value in its module, or None if it is in no module.
 
-        It gives `new` if the place is missing, and also in the draft, whose statements must not change
-        the caller's objects.
+        The expression evaluates to `new` if the lookup fails. It also does so in the draft, whose
+        statements must not modify the caller's objects.
+
+        Args:
+            value: The object that may be a module part.
+            new: An expression that creates a replacement for the object.
         """
         if self._parts.place_of(value, self._inside) is None:
             return None
@@ -149,10 +170,10 @@ class Values(ABC):
 
     def call(self, function: object, *arguments: object) -> str:
         """Return the expression of a call."""
-        return f"{self.expression(function)}({self._listed(arguments)})"
+        return f"{self.expression(function)}({self._join_expressions(arguments)})"
 
     def named(self, value: object, name: str) -> str:
-        """Note the name of an object, and return it."""
+        """Record the name of an object, and return the name."""
         self.names[id(value)] = name, value
         return name
 
@@ -177,7 +198,10 @@ class Values(ABC):
         return self.cells.imported.get(id(value))
 
     def as_it_is(self, value: object) -> object:
-        """Return a copy of data from a module of the user's. An import would lack what was changed in it."""
+        """Return a copy of a value if it is data from a user's module, and otherwise the value.
+
+        The copy is written by its contents, because an import would lack changes made in memory.
+        """
         is_data = not (
             callable(value) or isinstance(value, Enum | ModuleType) or type(value) is object
         )
@@ -185,7 +209,7 @@ class Values(ABC):
         return self.stand_in_for(value) if home and is_own(sys.modules[home[0]]) else value
 
     def stand_in_for(self, value: object) -> object:
-        """Return a shallow copy, whose expression is the content of a value and not its place."""
+        """Return a shallow copy, so that the value is written by its contents, not by reference."""
         copied = copy.copy(value)
         self.copied |= {id(value): value, id(copied): copied}
         self._originals[id(copied)] = value
@@ -193,7 +217,7 @@ class Values(ABC):
 
     @contextmanager
     def _content_of(self, value: object) -> Iterator[None]:
-        """Within the block, what only this value holds is written as a plain copy."""
+        """Within the block, write objects that only `value` contains as plain copies."""
         self.copied[id(value)] = value
         outer = self._inside
         original = self._originals.get(id(value), value)
@@ -204,45 +228,50 @@ class Values(ABC):
             self._inside = outer
 
     def _fill(self, name: str, value: Any) -> None:
-        """Replace the items that an import has given to a part of a module."""
-        kind = next(each for each in (dict, set, list, deque) if isinstance(value, each))
-        content = self._display(list(value) if kind is deque else kind(value))
+        """Add statements that replace the items of a module part with its current items."""
+        kind = next(
+            container_type
+            for container_type in (dict, set, list, deque)
+            if isinstance(value, container_type)
+        )
+        content = self._container_literal(list(value) if kind is deque else kind(value))
         self.add(f"{name}.clear()")
         self.add(f"{name}.{'update' if kind in (dict, set) else 'extend'}({content})")
 
     def _compressed(self, content: bytes) -> bytes:
-        """Compress in parts, to give up early on data that is far too large."""
+        """Compress in chunks, to fail early on data that is far too large."""
         compressor = zlib.compressobj()
-        found = bytearray()
+        compressed = bytearray()
         for start in range(0, len(content), CHUNK_BYTES):
-            found += compressor.compress(content[start : start + CHUNK_BYTES])
-            self.draft.expect_room(len(found) * 4 // 3)  # as base64
-        return bytes(found + compressor.flush())
+            compressed += compressor.compress(content[start : start + CHUNK_BYTES])
+            self.draft.expect_room(len(compressed) * 4 // 3)  # as base64
+        return bytes(compressed + compressor.flush())
 
     def _in_project(self, text: str) -> str | None:
-        """Return an expression for an absolute path of a script, if runs have a private copy of it.
+        """Return an expression for a script's absolute path, if runs have a private copy of it.
 
-        `Path(__file__).parent / "out.csv"` then means that copy, as it does in an imported file. As it
-        stands, it would make all runs write to one file, and tie an archive to this machine.
+        `Path(__file__).parent / "out.csv"` then refers to that copy, as it does in an imported
+        file. The literal path would make all runs write to the same file, and would tie an archive
+        to this machine.
         """
         roots = [root for root in self._roots if f"{text}{os.sep}".startswith(f"{root}{os.sep}")]
         if not roots:
             return None
-        root = max(roots, key=lambda each: len(each.parts))
+        root = max(roots, key=lambda folder: len(folder.parts))
         if root not in self._root_names:
-            system = self.expression(os)
-            place = f"{system}.getcwd()"
-            if self.draft.path.is_relative_to(root):  # this holds even if the model changes folder
-                place = f"{system}.path.abspath(__file__)"
+            os_name = self.expression(os)
+            root_expression = f"{os_name}.getcwd()"
+            if self.draft.path.is_relative_to(root):  # works even if the model calls `os.chdir`
+                root_expression = f"{os_name}.path.abspath(__file__)"
                 for _ in self.draft.path.relative_to(root).parts:
-                    place = f"{system}.path.dirname({place})"
+                    root_expression = f"{os_name}.path.dirname({root_expression})"
             self._root_names[root] = self.draft.new_name("folder")
-            self.add(f"{self._root_names[root]} = {place}")
+            self.add(f"{self._root_names[root]} = {root_expression}")
         name = self._root_names[root]
         rest = text.removeprefix(str(root))
         return f"({name} + {rest!r})" if rest else name
 
-    def _listed(self, values: Iterable[object]) -> str:
+    def _join_expressions(self, values: Iterable[object]) -> str:
         return ", ".join(map(self.expression, values))
 
     def _container(self, value: Any, name: str) -> str:
@@ -257,31 +286,31 @@ class Values(ABC):
                 self._fill(name, value)
                 return name
             if id(value) not in self._shared:
-                return self._display(value)
+                return self._container_literal(value)
             name = self.named(value, name or self.draft.new_name("shared"))
-            self.add(f"{name} = {self._display(type(value)())}")
+            self.add(f"{name} = {self._container_literal(type(value)())}")
             fill = "+=" if type(value) is list else "|="
-            self.add(f"{name} {fill} {self._display(value)}")
+            self.add(f"{name} {fill} {self._container_literal(value)}")
             return name
 
-    def _display(self, value: Any) -> str:
+    def _container_literal(self, value: Any) -> str:
         self.draft.expect_room(len(value))
         if type(value) is list:
-            return f"[{self._listed(value)}]"
+            return f"[{self._join_expressions(value)}]"
         if type(value) is dict:
             pairs = (f"{self.expression(k)}: {self.expression(v)}" for k, v in value.items())
             return f"{{{', '.join(pairs)}}}"
         items = _in_order(value)
-        return f"{self.expression(type(value))}([{self._listed(items)}])"
+        return f"{self.expression(type(value))}([{self._join_expressions(items)}])"
 
     def _constant(self, value: Any) -> str | None:
-        """Return an expression for some values that cannot change."""
+        """Return an expression for an immutable value of a supported type, or else None."""
         if isinstance(value, Enum) and value.name in type(value).__members__:
             return f"{self.expression(type(value))}[{value.name!r}]"
         if isinstance(value, np.generic) and type(value.item()) in (bool, int, float, str):
             return None if value.dtype.kind in "mM" else self.call(type(value), value.item())
         if type(value) is frozenset:
-            return self._display(value)
+            return self._container_literal(value)
         if type(value) in (staticmethod, classmethod):
             return self.call(type(value), value.__func__)
         if type(value) is property:
@@ -290,19 +319,19 @@ class Values(ABC):
 
     def _object(self, value: Any, name: str) -> str:
         view = self._as_view(value, name)
-        maker, arguments, *rest = view or _parts_of(value)
+        constructor, arguments, *rest = view or _reduce_object(value)
         with self._content_of(value):
-            made = self.call(maker, *arguments)
+            construction = self.call(constructor, *arguments)
         if id(value) in self.names:  # one of the arguments refers to it
             return self.names[id(value)][0]
         name = self.named(value, name or self.draft.new_name(type(value).__name__.lower()))
         if isinstance(value, np.ndarray) and not view:
-            self.add(f"{name} = {made}")
+            self.add(f"{name} = {construction}")
             self._add_state(value, name, *rest)
             self._move_into_module(value, name)
             return name
-        existing = self.existing(value, made)
-        self.add(f"{name} = {existing or made}")
+        existing = self.existing(value, construction)
+        self.add(f"{name} = {existing or construction}")
         with self._content_of(value):
             if existing and isinstance(value, CONTAINERS):
                 self._fill(name, value)
@@ -311,7 +340,7 @@ class Values(ABC):
         return name
 
     def _move_into_module(self, array: object, name: str) -> None:
-        """Write the finished copy of an array into the memory of the module's array, if it is one."""
+        """Copy an array's data into the module's array, if the array is a module part."""
         existing = self.existing(array, name)
         if existing:
             self.add(f"{existing}[...] = {name}")
@@ -320,12 +349,12 @@ class Values(ABC):
     def _add_state(
         self, value: Any, name: str, state: Any, items: Any, pairs: Any, setter: Any
     ) -> None:
-        """Add what `__reduce_ex__` has given besides the maker and its arguments."""
+        """Add the state and items that `__reduce_ex__` returned for an object."""
         if type(value).__module__.startswith("pandas."):
             state = _without_cache(state)
         items = list(items or ())
         if items:
-            self.add(f"{name}.extend([{self._listed(items)}])")
+            self.add(f"{name}.extend([{self._join_expressions(items)}])")
         for key, item in pairs or ():
             self.add(f"{name}[{self.expression(key)}] = {self.expression(item)}")
         if getattr(value, "__dict__", None) is value:
@@ -338,7 +367,10 @@ class Values(ABC):
             self._add_attributes(value, name, *(state if type(state) is tuple else (state, {})))
 
     def _as_view(self, value: Any, name: str) -> tuple[Any, ...] | None:
-        """Return the parts of a variable's array, if it shares its memory with another's or a module's."""
+        """Return `__reduce_ex__` parts that rebuild an array as a view, or None.
+
+        A view is needed if the array shares its memory with another variable or with a module.
+        """
         if type(value) is not np.ndarray:
             return None
         whole = value.base if type(value.base) is np.ndarray else value
@@ -354,21 +386,23 @@ class Values(ABC):
         offset = value.ctypes.data - whole.ctypes.data
         return np.ndarray, (value.shape, value.dtype, whole, offset, value.strides), *[None] * 4
 
-    def _add_attributes(self, value: object, name: str, own: Any, slots: Any) -> None:
-        kept = {key: part for key, part in (own or {}).items() if not self._is_cache(value, key)}
+    def _add_attributes(self, value: object, name: str, attributes: Any, slots: Any) -> None:
+        kept = {
+            key: part for key, part in (attributes or {}).items() if not self._is_cache(value, key)
+        }
         if kept:
-            self.add(f"{name}.__dict__.update({self._display(kept)})")
+            self.add(f"{name}.__dict__.update({self._container_literal(kept)})")
         for key, part in slots.items():
             self.add(self.call(setattr, value, key, part))
 
     def _is_cache(self, value: object, attribute: str) -> bool:
-        """Return whether a library fills an attribute on reading, as a graph does with its views."""
+        """Return whether an attribute is a library's cached property, such as a view of a graph."""
         member = getattr(type(value), str(attribute), None)
         is_cached = isinstance(member, functools.cached_property)
         return is_cached and not self.cells.functions_in(member)
 
 
-def _parts_of(value: Any) -> tuple[Any, ...]:
+def _reduce_object(value: Any) -> tuple[Any, ...]:
     """Return the six parts of `__reduce_ex__`."""
     kind = type(value)
     is_readable = kind is np.ndarray and value.ndim and 0 < value.size <= MAX_READABLE
@@ -382,7 +416,7 @@ def _parts_of(value: Any) -> tuple[Any, ...]:
     try:
         reducer = copyreg.dispatch_table.get(kind)
         parts = reducer(value) if reducer else value.__reduce_ex__(PROTOCOL)
-    except Exception as error:  # each library raises its own
+    except Exception as error:  # libraries raise different exception types
         raise CannotCarry(reason, IN_THE_MODEL) from error
     if isinstance(parts, str):
         raise CannotCarry(reason, IN_THE_MODEL)
@@ -390,7 +424,7 @@ def _parts_of(value: Any) -> tuple[Any, ...]:
 
 
 def _likely_modules(value: Any) -> Iterator[str]:
-    """Yield the modules that may have an object, each package before its parts."""
+    """Yield the modules that may export an object, each package before its submodules."""
     owners = [value, type(getattr(value, "__self__", value))] if callable(value) else [type(value)]
     for owner in owners:
         module = getattr(owner, "__module__", None)
@@ -400,29 +434,35 @@ def _likely_modules(value: Any) -> Iterator[str]:
 
 
 def _in_order(members: Any) -> list[Any]:
-    """Return the members of a set in one order for all processes: one that makes the same set, if found."""
-    present = tuple(members)
-    if not _has_steady_hash(present):
-        return sorted(members, key=lambda each: repr(outline([each, getattr(each, "__dict__", 0)])))
-    if tuple(set(present)) != present:
+    """Return the members of a set in an order that is the same in all processes.
+
+    If possible, inserting the members in this order gives a set with the same iteration order.
+    """
+    current_order = tuple(members)
+    if not _has_stable_hash(current_order):
+        return sorted(
+            members, key=lambda member: repr(outline([member, getattr(member, "__dict__", 0)]))
+        )
+    if tuple(set(current_order)) != current_order:
         with suppress(TypeError):  # numbers beside tuples
             return sorted(members)
-    return list(present)
+    return list(current_order)
 
 
 def _without_cache(state: Any) -> Any:
-    """Return the state of an object of pandas, without what reading it has added.
+    """Return the state of a pandas object, without the cache that reading the object fills.
 
-    If pandas renames its private `_cache`, the model still gets the same values. The text would only
-    change when a cell reads the object, so runs would be repeated that could have been reused.
+    If pandas renames its private `_cache`, the model still gets the same values. The source would
+    merely change whenever a cell reads the object, so runs would be repeated that could have been
+    reused.
     """
     if type(state) is tuple:
         return tuple(map(_without_cache, state))
     return {k: v for k, v in state.items() if k != "_cache"} if type(state) is dict else state
 
 
-def _has_steady_hash(value: object) -> bool:
+def _has_stable_hash(value: object) -> bool:
     """Return whether a set of such values has the same order in every process."""
     if isinstance(value, tuple):
-        return all(map(_has_steady_hash, value))
+        return all(map(_has_stable_hash, value))
     return isinstance(value, int | float | np.number) and not isinstance(value, Enum)

@@ -1,14 +1,18 @@
-"""Choose how the object that is passed as `model` gets to the runs.
+"""Choose how the runs get the object that is passed as `model`: by an import, or as a copy.
 
-- An imported model is imported by the runs too (`../model_objects.py`).
-- So is the model of a script, unless its guard changes what the model reads (`imported_script.py`).
-- Any other model of `__main__`, from cells or a script, is carried in a file (`model_file.py`).
+- If the caller imported the model, the runs import it too (`../model_objects.py`).
+- The runs also import a model that is defined in a script, unless the code under the script's
+  guard, `if __name__ == "__main__":`, changes something that the model reads
+  (`imported_script.py`).
+- Any other model from a notebook or script is copied to a model file (`model_file.py`).
 
-The numbers never depend on the workspace. Stored experiments only decide between forms that give the same
-numbers, so that an experiment of an earlier release can go on (`earlier_runs.py`).
+The results never depend on the contents of the workspace. Stored experiments only influence the
+choice between forms that give the same results, so that an experiment from an earlier release can
+be continued (`earlier_runs.py`).
 
-Objects among the parameters, such as `[greedy, cautious]`, are carried in a file in any case.
-The settings then hold their labels, and the file has a *lookup* from a label to its object.
+Objects among the parameter values, such as `[greedy, cautious]`, are always written to a file. The
+settings then store their labels, and the file has a *lookup* function that returns the object for a
+label.
 """
 
 from __future__ import annotations
@@ -52,8 +56,9 @@ READS_SURROUNDINGS = (
     'even if those give other values. In that case, pass "fresh=true".'
 )
 LEFT_STATE = (
-    "The model was called before this experiment, and changes {}. Every run starts with what that call "
-    "has left there. Reset such a variable at the start of the model, or create it inside the model."
+    "The model was called before this experiment, and changes {}. Every run starts with the values "
+    "that this call left there. Reset such a variable at the start of the model, or create it "
+    "inside the model."
 )
 NOT_REUSED = (
     "The runs of {experiment} are not reused. They {reason}. "
@@ -65,7 +70,7 @@ HAD_COPIES = "had copies of the model's variables, which may have changed their 
 
 @dataclass
 class Way:
-    """How the runs get a model."""
+    """The overrides and lookups through which the runs get a model, with any warnings."""
 
     overrides: list[str]
     lookups: dict[str, str] = field(default_factory=dict)
@@ -76,24 +81,31 @@ class Way:
 def way_to_the_runs(
     model: Any, choices: Choices, passed: Sequence[object], place: Place, files: ExitStack
 ) -> Way:
-    """Return the way of a model and of the objects among its parameters. `files` keeps what is written.
+    """Make a model and the objects among its parameter values available to the runs.
+
+    Args:
+        model: The argument `model` of `run`.
+        choices: For each parameter that takes objects, its values by label.
+        passed: All values that the caller passed as parameters.
+        place: The workspace and the name of the experiment.
+        files: Holds the lock on a generated file until the model's version has been stored.
 
     Raises:
-        UserError: the runs would not get what this process has.
+        UserError: The runs would get a different model or different values than this process has.
     """
     cells = Cells.of(model)
     is_named = callable(model) and hasattr(model, "__qualname__") and not hasattr(model, "__self__")
     if not is_named or not (cells.has_defined(model) or cells.functions_in(model)):
-        return _imported(model, choices, passed, place, files)
-    # No release has imported a script that had objects among its parameters.
+        return _import_model(model, choices, passed, place, files)
+    # With objects among the parameters, a script is always copied, as in all earlier releases.
     script = None if choices else ImportedScript.of(cells, model)
     if script is not None:
         return _ScriptWays(script, model, passed, place, files).chosen()
     file = model_file(_title_of(model), model, choices, passed)
-    return _beside_copies(_in_file(model, file, files), file, place)
+    return _handle_stored_copies(_use_model_file(model, file, files), file, place)
 
 
-def _imported(
+def _import_model(
     model: Any, choices: Choices, passed: Sequence[object], place: Place, files: ExitStack
 ) -> Way:
     way = Way(model_overrides(model))
@@ -104,31 +116,36 @@ def _imported(
         files.enter_context(file.in_place())
         way.lookups = file.lookups
         way.warnings = _warnings_of(file)
-        _beside_copies(way, file, place)
+        _handle_stored_copies(way, file, place)
     way.warnings += [text for text in map(str, lost) if text not in way.warnings]
     return way
 
 
-def _in_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
+def _use_model_file(model: Any, file: ModelFile, files: ExitStack) -> Way:
     files.enter_context(file.in_place())
     overrides = model_overrides(model, f"{file.path}:{file.model}")
     return Way(overrides, file.lookups, _warnings_of(file))
 
 
-def _beside_copies(way: Way, file: ModelFile, place: Place) -> Way:
-    """Take care of stored experiments that had copies where a file has references."""
+def _handle_stored_copies(way: Way, file: ModelFile, place: Place) -> Way:
+    """Handle stored experiments whose model file had copies where this file has references."""
     if Form.of(file.text) is Form.REFERENCES:
         stored = place.stored_forms(file.path)
-        _make_way(way, Form.REFERENCES, stored, place, {Form.COPIES: HAD_COPIES})
+        _handle_other_forms(way, Form.REFERENCES, stored, place, {Form.COPIES: HAD_COPIES})
     return way
 
 
-def _make_way(
+def _handle_other_forms(
     way: Way, form: Form, stored: dict[str, Form], place: Place, suspect: dict[Form, str]
 ) -> None:
-    """Set aside the named experiment if it has another form, or else point out `suspect` ones, once."""
+    """Handle stored experiments that got the model in a different form than `form`.
+
+    If the experiment with the requested name has a different form, have it renamed. Otherwise, if
+    no stored experiment has `form` yet and the latest has a form in `suspect`, warn that its runs
+    are not reused. `suspect` maps each such form to the reason.
+    """
     if stored.get(place.experiment, form) is not form:
-        way.overrides.append("experiment.keep_old=true")  # or the name would be refused as taken
+        way.overrides.append("experiment.keep_old=true")  # otherwise the name is rejected as taken
     elif stored and form not in stored.values():
         name, latest = next(iter(stored.items()))
         if latest in suspect:
@@ -137,7 +154,7 @@ def _make_way(
 
 @dataclass
 class _ScriptWays:
-    """The ways of a model that the import of its script defines."""
+    """Chooses between importing and copying, for a model that importing its script would define."""
 
     script: ImportedScript
     model: Any
@@ -146,92 +163,103 @@ class _ScriptWays:
     files: ExitStack
 
     def chosen(self) -> Way:
-        """Return the way that gives the runs what the script has.
+        """Return the `Way` that gives the runs the same model and values as the script has.
 
         Raises:
-            UserError: the guard changes what the model reads, and the model cannot be carried.
+            UserError: The guarded code changes something that the model reads, and the model cannot
+                be copied.
         """
         script = self.script
         if script.changes:
-            return self._carried(self._file)
+            return self._copy_model(self._file)
         if script.doubts or not script.is_repeatable:
-            if script.can_be_executed_again and (way := self._without_left_state()):
+            if script.can_be_executed_again and (way := self._import_to_avoid_left_state()):
                 return way
-            return self._carried_if_whole() or self._itself()
-        named = self._stored.get(self.place.experiment)
-        # Only the script's own file reuses the runs of an earlier import of it.
-        is_continued = named in (None, Form.SCRIPT) and Form.SCRIPT in self._stored.values()
+            return self._copy_if_complete() or self._import_script()
+        stored_form = self._stored.get(self.place.experiment)
+        # Runs that imported the script itself are reused only if the script is imported again.
+        is_continued = stored_form in (None, Form.SCRIPT) and Form.SCRIPT in self._stored.values()
         if script.needs_own_name or (is_continued and script.ends_with_guard):
-            return self._itself()
-        if (script.writes_files or named is Form.COPIES) and self._is_copy_exact():
-            return self._carried_if_whole() or self._top_level()
-        return self._top_level()
+            return self._import_script()
+        if (script.writes_files or stored_form is Form.COPIES) and self._is_copy_exact():
+            return self._copy_if_complete() or self._import_top_level()
+        return self._import_top_level()
 
-    def _carried(self, file: ModelFile) -> Way:
-        way = _in_file(self.model, file, self.files)
+    def _copy_model(self, file: ModelFile) -> Way:
+        way = _use_model_file(self.model, file, self.files)
         suspect = {Form.SCRIPT: HAD_IMPORTED.format(self.script.script.path.name)}
         if Form.of(file.text) is Form.REFERENCES:
             suspect[Form.COPIES] = HAD_COPIES
-        _make_way(way, Form.of(file.text), self._stored, self.place, suspect)
+        _handle_other_forms(way, Form.of(file.text), self._stored, self.place, suspect)
         return way
 
-    def _carried_if_whole(self) -> Way | None:
-        """Carry the model, unless it cannot be stored or would lack what the top level has done."""
+    def _copy_if_complete(self) -> Way | None:
+        """Copy the model, or return None if that fails or would lose a top-level side effect."""
         try:
-            if any(each.statement in self.script.executed_by_import for each in self._file.lost):
+            if any(
+                change.statement in self.script.executed_by_import for change in self._file.lost
+            ):
                 return None
-            return self._carried(self._file)
-        except (ConfigurationError, FileWriteError):  # the import needs no copy and no file
+            return self._copy_model(self._file)
+        except (ConfigurationError, FileWriteError):  # an import needs no copy and no file
             return None
 
-    def _without_left_state(self) -> Way | None:
-        """Import the model if a copy would hold what an earlier call has left, and gain nothing else."""
+    def _import_to_avoid_left_state(self) -> Way | None:
+        """Import the model if a copy would only add state left by an earlier call of the model."""
         script = self.script
         try:
-            left = self._file.left_state
+            left_labels = self._file.left_state
         except ConfigurationError:
             return None
-        if not left or not {*script.doubts} <= {label.partition(".")[0] for label in left}:
+        if not left_labels or not {*script.doubts} <= {
+            label.partition(".")[0] for label in left_labels
+        }:
             return None
-        way = self._itself() if script.needs_own_name else self._top_level()
+        way = self._import_script() if script.needs_own_name else self._import_top_level()
         if script.reads_surroundings:
             way.warnings.append(READS_SURROUNDINGS.format(script.script.path.name))
         return way
 
     def _is_copy_exact(self) -> bool:
-        """Return whether plain copies of the present values give what an import gives."""
+        """Return whether plain copies of the current values are equivalent to an import."""
         try:
             file = self._file
         except ConfigurationError:
             return False
-        has_no_more = not file.left_state and not self.script.needs_import
-        return has_no_more and Form.of(file.text) is Form.COPIES
+        is_equivalent = not file.left_state and not self.script.needs_import
+        return is_equivalent and Form.of(file.text) is Form.COPIES
 
-    def _top_level(self) -> Way:
+    def _import_top_level(self) -> Way:
         statements = [ast.unparse(node) for node in self.script.top_level]
         text = "\n".join([ABOUT_TOP_LEVEL, *statements, ""])
         try:
             expect_no_secret(statements)
-            way = _in_file(self.model, ModelFile(self._path, text, self.script.name), self.files)
-        except (ConfigurationError, FileWriteError):  # the script itself needs no file
-            return self._itself()
-        return self._imported(way, Form.TOP_LEVEL)
+            way = _use_model_file(
+                self.model, ModelFile(self._path, text, self.script.name), self.files
+            )
+        except (ConfigurationError, FileWriteError):  # importing the script needs no file
+            return self._import_script()
+        return self._add_import_warnings(way, Form.TOP_LEVEL)
 
-    def _itself(self) -> Way:
-        return self._imported(Way(model_overrides(self.model, self.script.program)), Form.SCRIPT)
+    def _import_script(self) -> Way:
+        return self._add_import_warnings(
+            Way(model_overrides(self.model, self.script.program)), Form.SCRIPT
+        )
 
-    def _imported(self, way: Way, form: Form) -> Way:
+    def _add_import_warnings(self, way: Way, form: Form) -> Way:
         if self.script.doubts:
             file = self.script.script.path.name
             way.warnings.append(MAY_BE_CHANGED.format(file=file, names=listed(self.script.doubts)))
         # A call of the model above the guard is repeated by each import.
         state = left_state(self.script.cells, self.model, [self.script.top_level]).state
         if state:
-            way.warnings.append(LEFT_STATE.format(listed(sorted({each.label for each in state}))))
+            way.warnings.append(
+                LEFT_STATE.format(listed(sorted({change.label for change in state})))
+            )
         forms = self._stored.values()
         is_suspect = Form.COPIES in forms and form not in forms and not self._is_copy_exact()
         suspect = {Form.COPIES: HAD_COPIES} if is_suspect else {}
-        _make_way(way, form, self._stored, self.place, suspect)
+        _handle_other_forms(way, form, self._stored, self.place, suspect)
         return way
 
     @cached_property
@@ -248,10 +276,10 @@ class _ScriptWays:
 
 
 def _warnings_of(file: ModelFile) -> list[str]:
-    found = [NEW_GENERATORS.format(listed(file.generators))] if file.generators else []
+    warnings = [NEW_GENERATORS.format(listed(file.generators))] if file.generators else []
     if file.left_state:
-        found.append(LEFT_STATE.format(listed(file.left_state)))
-    return found + [str(each) for each in file.lost]
+        warnings.append(LEFT_STATE.format(listed(file.left_state)))
+    return warnings + [str(change) for change in file.lost]
 
 
 def _title_of(model: Any) -> str:
