@@ -1,8 +1,9 @@
-"""Find the metrics that were asked of an experiment's runs before this command.
+"""Find the metrics that earlier commands requested for an experiment's runs.
 
-For a variable of agents, `max(cash)` could be over the agents or over the steps, so a new experiment
-must choose. Release 0.4.0 took it for the agents at the end. An experiment that is continued keeps
-that meaning, because its stored numbers have it, and because `resume` cannot change its metrics.
+For an agent variable, `max(cash)` could be taken over the agents or over the steps, so a new
+experiment must specify which. Release 0.4.0 took it over the agents at the last step. A continued
+experiment keeps that meaning, because its stored values were computed that way, and because
+`resume` cannot change its metrics.
 """
 
 from __future__ import annotations
@@ -18,22 +19,22 @@ from quorumlab.sim_core.runs.plan import Plan
 
 
 def asked_before(ledger: Ledger, config: ExperimentConfig, plan: Plan) -> frozenset[str]:
-    """Return the extremes in the settings that a stored experiment with some of these runs has too.
+    """Return the `min` and `max` metrics already requested by an experiment that shares runs.
 
-    Ask before the experiment is written to the ledger. Names cannot tell what it continues, because an
-    extension of an unnamed experiment gets a new one.
+    Call this function before the experiment is written to the ledger. The continued experiment is
+    found by its runs and not by name, because extending an unnamed experiment changes the name.
     """
     wanted = _extremes(config.model_dump(mode="json"))
-    found = set[str]()
+    already_requested = set[str]()
     if not wanted:
         return frozenset()
     for stored in ledger.experiments():
-        common = (wanted - found) & _extremes(stored.config)
+        common = (wanted - already_requested) & _extremes(stored.config)
         if common and has_any_of(ledger, stored.name, plan.runs.run_keys()):
-            found |= common
-    return frozenset(found)
+            already_requested |= common
+    return frozenset(already_requested)
 
 
 def _extremes(config: Mapping[str, Any]) -> set[str]:
-    names = (name for own in named_metrics(config).values() for name in own)
+    names = (name for group in named_metrics(config).values() for name in group)
     return {name for name in names if "max(" in name or "min(" in name}

@@ -1,4 +1,4 @@
-"""What has changed between two experiments: in their files and settings, and in their results."""
+"""Find the differences between two experiments: in their files, settings and results."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from quorumlab.sim_core.text.messages import shortened
 
 
 class Changes(NamedTuple):
-    """An experiment against an earlier one."""
+    """The differences between an experiment and an earlier experiment."""
 
     causes: list[str]
     """The files, libraries and settings that differ."""
@@ -55,12 +55,19 @@ def changes_since(
     kept: Sequence[Outcome] = (),
     where: Where | None = None,
 ) -> Changes:
-    """Compare the runs of an experiment with those of an old one, in today's units and metrics.
+    """Compare an experiment's runs with an older experiment, in the current units and metrics.
 
-    The results of the old one that are `held` are taken from the experiments that they name. The `kept`
-    outcomes are compared whichever others are chosen. `where` is the slice that `after` is of.
+    Args:
+        ledger: The ledger that holds both experiments.
+        old: The name of the older experiment.
+        new: The name of the newer experiment.
+        after: The runs of the newer experiment.
+        question: The settings of the comparison, such as its metrics and significance level.
+        held: Results whose reference is not `old`, but the experiment that each item names.
+        kept: Outcomes to compare regardless of which other outcomes are chosen.
+        where: The slice to which `after` is restricted, if any.
     """
-    names = list(dict.fromkeys([old, *(each.night for each in held)]))
+    names = list(dict.fromkeys([old, *(result.night for result in held)]))
     units = shared_units(ledger, [new, *names])
     meanings = meanings_of(after)
     asked = [*meanings.named, *meanings.main(metric_names(after)), *question.metrics]
@@ -70,26 +77,32 @@ def changes_since(
     }
     if where:
         earlier[old] = _in_slice(earlier[old], where)
-    if question.leaves_outcomes_open:  # once for all, so that the same numbers are compared
+    # Choose the outcomes once for all experiments, so that the same quantities are compared.
+    if question.leaves_outcomes_open:
         after, earlier = _with_same_outcomes(ledger, after, earlier, kept)
     before = earlier[old]
-    both = (find_experiment(ledger, old), find_experiment(ledger, new))
-    older = _older(held, earlier)
-    found = compare_versions(before, after, question, is_design=has_design(*both), older=older)
+    experiments = (find_experiment(ledger, old), find_experiment(ledger, new))
+    older = _held_reference_runs(held, earlier)
+    regression = compare_versions(
+        before, after, question, is_design=has_design(*experiments), older=older
+    )
     causes = [
-        *_files(ledger, *both),
-        *_of_experiment(*both),
-        *_settings(before, after, found.partners),
+        *_file_changes(ledger, *experiments),
+        *_experiment_changes(*experiments),
+        *_setting_changes(before, after, regression.partners),
     ]
     heading = f"{new} against {old}: {some(causes) if causes else 'the same files'}"
-    findings = findings_of_changes(heading, found, before, after, question.alpha)
-    of_units = list(units.warnings())
-    answer = replace(findings.answer, notes=(*findings.answer.notes, *of_units))
-    return Changes(causes, found, replace(findings, answer=answer), before, of_units)
+    findings = findings_of_changes(heading, regression, before, after, question.alpha)
+    unit_warnings = list(units.warnings())
+    answer = replace(findings.answer, notes=(*findings.answer.notes, *unit_warnings))
+    return Changes(causes, regression, replace(findings, answer=answer), before, unit_warnings)
 
 
 def _in_slice(runs: list[RunRecord], where: Where) -> list[RunRecord]:
-    """Return the old runs of a slice. If there are none, a setting has changed, and any may be a partner."""
+    """Return the old runs that are in a slice.
+
+    If there are none, a setting has changed, so all runs are returned as candidates for pairing.
+    """
     points = settings_by_label(runs)
     labels = {label for label, settings in points.items() if is_in_slice(settings, where)}
     return [run for run in runs if run.label in labels] or runs
@@ -101,55 +114,58 @@ def _with_same_outcomes(
     earlier: dict[str, list[RunRecord]],
     kept: Sequence[Outcome],
 ) -> tuple[list[RunRecord], dict[str, list[RunRecord]]]:
-    """Return the runs with their outcomes. The lists of the earlier ones are used up, to save memory."""
-    every = list(after)
+    """Return the new and the earlier runs with the same outcomes added.
+
+    The lists in `earlier` are emptied to save memory.
+    """
+    all_runs = list(after)
     named = meanings_of(after).named
     sizes = {name: len(runs) for name, runs in earlier.items()}
     for runs in earlier.values():
-        then = replace(meanings_of(runs), named=named)  # only the user's names count
+        earlier_meanings = replace(meanings_of(runs), named=named)  # only the user's names count
         runs.reverse()
         while runs:
-            every.append(replace(runs.pop(), meanings=then))
-    chosen = iter(with_stored_outcomes(ledger, every, kept))
-    now = list(islice(chosen, len(after)))
-    return now, {name: list(islice(chosen, size)) for name, size in sizes.items()}
+            all_runs.append(replace(runs.pop(), meanings=earlier_meanings))
+    chosen = iter(with_stored_outcomes(ledger, all_runs, kept))
+    new_runs = list(islice(chosen, len(after)))
+    return new_runs, {name: list(islice(chosen, size)) for name, size in sizes.items()}
 
 
-def _older(
+def _held_reference_runs(
     held: Sequence[Held], earlier: Mapping[str, Sequence[RunRecord]]
 ) -> dict[str, dict[str, Older]]:
-    """Return the runs of the held results."""
+    """Return the reference runs of each held result, by point and metric."""
     runs: dict[tuple[str, str], list[RunRecord]] = {}
-    for name in {each.night for each in held}:
+    for name in {result.night for result in held}:
         for run in earlier[name]:
             runs.setdefault((name, run.label), []).append(run)
     older: dict[str, dict[str, Older]] = {}
-    for each in held:
-        own = runs.get((each.night, each.point_there), [])
-        older.setdefault(each.point, {})[each.metric] = Older(each.night, own)
+    for result in held:
+        reference_runs = runs.get((result.night, result.point_there), [])
+        older.setdefault(result.point, {})[result.metric] = Older(result.night, reference_runs)
     return older
 
 
 def has_design(*experiments: Experiment) -> bool:
-    """Return whether a design has made the points of any of them."""
-    return any(readable_config(each).design.kind != "none" for each in experiments)
+    """Return whether any of the experiments has points that were generated by a design."""
+    return any(readable_config(experiment).design.kind != "none" for experiment in experiments)
 
 
-def _of_experiment(*experiments: Experiment) -> list[str]:
-    """Return the changes that the settings of single runs do not show."""
+def _experiment_changes(*experiments: Experiment) -> list[str]:
+    """Return the changes that are not visible in the settings of individual runs."""
     old, new = map(readable_config, experiments)
-    was = old.experiment.replicates
-    now = new.experiment.replicates
+    old_replicates = old.experiment.replicates
+    new_replicates = new.experiment.replicates
     changes = {
-        f"replicates {was} -> {now}": was != now,
+        f"replicates {old_replicates} -> {new_replicates}": old_replicates != new_replicates,
         "experiment.until changed": old.experiment.until != new.experiment.until,
         "the uncertain inputs changed": old.uncertainty.identity() != new.uncertainty.identity(),
         "comparison.cost changed": old.comparison.cost != new.comparison.cost,
     }
-    return [text for text, is_so in changes.items() if is_so]
+    return [text for text, has_changed in changes.items() if has_changed]
 
 
-def _files(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
+def _file_changes(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
     provenance = Provenance.of(stored_model(new.config["model"]))
     changes = provenance.changed_files(ledger.workspace, old.config, new.config)
     if old.environment.get("model_version") != new.environment.get("model_version"):
@@ -157,31 +173,38 @@ def _files(ledger: Ledger, old: Experiment, new: Experiment) -> list[str]:
     return changes
 
 
-def _settings(
+def _setting_changes(
     before: Sequence[RunRecord], after: Sequence[RunRecord], partners: Mapping[str, str]
 ) -> list[str]:
-    earlier = _by_label(before)
-    later = _by_label(after)
+    earlier = _settings_per_label(before)
+    later = _settings_per_label(after)
     changes = list[str]()
     model = Provenance.of(stored_model(after[0].config["model"]))
-    of_files = {*model.version_keys} - {model.name_key}
+    file_keys = {*model.version_keys} - {model.name_key}
     for label, old_label in partners.items():
-        was = earlier[old_label]
-        now = later[label]
-        keys = [key for key in was | now if was.get(key) != now.get(key) and key not in of_files]
-        changes += [shortened(f"{key} {was.get(key)} -> {now.get(key)}", 200) for key in keys]
+        old_settings = earlier[old_label]
+        new_settings = later[label]
+        keys = [
+            key
+            for key in old_settings | new_settings
+            if old_settings.get(key) != new_settings.get(key) and key not in file_keys
+        ]
+        changes += [
+            shortened(f"{key} {old_settings.get(key)} -> {new_settings.get(key)}", 200)
+            for key in keys
+        ]
     return list(dict.fromkeys(changes))
 
 
-def _by_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
+def _settings_per_label(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
     last = {run.label: run for run in records}
-    given = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
+    given_seeds = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
     return {
         label: flatten(run.config)
         | {
             "simulation.steps": run.horizon,
             "experiment.seed": None if run.seed_is_given else run.seed,
-            "experiment.seeds": given or None,
+            "experiment.seeds": given_seeds or None,
         }
         for label, run in last.items()
     }

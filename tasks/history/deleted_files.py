@@ -16,19 +16,19 @@ from quorumlab.sim_core.versions.pending import DeliveryRecord
 def remove_files(
     workspace: Path, unused: Collection[Unused], note: Callable[[str], None] = lambda _: None
 ) -> None:
-    """Delete the files of attempts from the workspace. What is pending of them is never delivered.
+    """Delete the files of attempts from the workspace, and cancel their pending deliveries.
 
-    Files that may be the user's stay, and `note` gets their location.
+    Files that the user may have added or edited are kept, and their location is passed to `note`.
     """
     record = DeliveryRecord(workspace)
     attempts = [(a.run_key, a.attempt) for a in unused]
-    names = {attempt_name(*each) for each in attempts}
+    names = {attempt_name(*attempt) for attempt in attempts}
     for run in record.pending_runs():
         if run.partition("-")[0] in names:
             record.finish(run)
     files = RunFiles(workspace)
     live = ActivityFiles(workspace)
-    for run_key in live.runs_with_output() & {each.run_key for each in unused}:
+    for run_key in live.runs_with_output() & {attempt.run_key for attempt in unused}:
         live.output_file(run_key).unlink(missing_ok=True)
     for folder in files.unfinished():
         if folder.name.rpartition("-")[0] in names:

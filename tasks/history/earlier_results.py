@@ -1,7 +1,7 @@
-"""Compare an experiment with what the same command gave before an edit.
+"""Compare an experiment with the results that the same command gave before an edit.
 
-The comparison is printed and logged, but is in no result file. The earlier experiment may be deleted,
-and a finished result must not depend on it.
+The comparison is printed and logged, but not written to any result file. The earlier experiment may
+be deleted, and a finished result must not depend on it.
 """
 
 from __future__ import annotations
@@ -30,42 +30,58 @@ from quorumlab.tasks.session import Session
 
 
 def predecessors(session: Session) -> list[Experiment]:
-    """Return the earlier experiments of this command that have results, up to a finished one.
+    """Return this command's earlier experiments that have results, newest first.
 
-    Ask before the experiment is registered. If it is itself the latest, there are none.
+    The list ends with the most recent finished experiment.
+
+    Call this function before the experiment is registered. If the session's experiment is itself
+    the latest, the list is empty.
     """
-    found = []
-    for each in _of_this_command(session):
-        is_finished = each.state == State.FINISHED
-        if is_finished or (each.state in ENDED and run_counts(session.ledger, each.name).finished):
-            if each.name == session.name:
+    earlier = []
+    for experiment in _experiments_of_command(session):
+        is_finished = experiment.state == State.FINISHED
+        if is_finished or (
+            experiment.state in ENDED and run_counts(session.ledger, experiment.name).finished
+        ):
+            if experiment.name == session.name:
                 break
-            found.append(each)
+            earlier.append(experiment)
             if is_finished:
                 break
-    return found
+    return earlier
 
 
-def _of_this_command(session: Session) -> list[Experiment]:
-    """Return the experiments with the session's name or, if that is generated, its command; latest first.
+def _experiments_of_command(session: Session) -> list[Experiment]:
+    """Return the experiments with the session's name, newest first.
 
-    A new command follows the model's last experiment, if the model was edited since.
+    If the name is generated, return the experiments with the same command instead. For a new
+    command, return the model's latest experiment if the model has been edited since.
     """
     config = session.config
-    everyone = session.ledger.experiments()
+    experiments = session.ledger.experiments()
     generated = re.compile(rf"{re.escape(config.experiment.title)}-[0-9a-f]{{8}}")
     if not generated.fullmatch(session.name):
-        return [e for e in everyone if session.name in (e.name, e.environment.get(FORMER_NAME))]
+        return [e for e in experiments if session.name in (e.name, e.environment.get(FORMER_NAME))]
     key = Provenance.of(stored_model(config.model)).name_key
     program = getattr(config, key)
     code_hash = getattr(config, "code", None)
-    alike = [e for e in everyone if generated.fullmatch(e.name) and e.config.get(key) == program]
-    same = [e for e in alike if e.name == session.name or command_of(e) == config.output.command]
-    return same or [each for each in alike[:1] if each.config.get("code") != code_hash]
+    same_model = [
+        e for e in experiments if generated.fullmatch(e.name) and e.config.get(key) == program
+    ]
+    same_command = [
+        e for e in same_model if e.name == session.name or command_of(e) == config.output.command
+    ]
+    return same_command or [
+        latest for latest in same_model[:1] if latest.config.get("code") != code_hash
+    ]
 
 
 def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Experiment]) -> None:
-    """Tell how each point differs from the last of its `predecessors`. After a fix, skip the failed ones."""
+    """Report how each point differs from an earlier experiment.
+
+    `earlier` is the result of `predecessors`. Its newest experiment is used, except after a fix: if
+    this experiment finished, failed predecessors are skipped in favour of a finished one.
+    """
     if not earlier or not outcome.counts[State.FINISHED]:
         return
     old = earlier[-1] if outcome.state == earlier[-1].state == State.FINISHED else earlier[0]
@@ -73,7 +89,8 @@ def compare_with_old(session: Session, outcome: Outcome, earlier: Sequence[Exper
         session.note(f"all runs pass now, unlike those of {earlier[0].name}")
     try:
         _compare(session, outcome.results.records, find_experiment(session.ledger, old.name))
-    except QuorumlabError as error:  # it is deleted or damaged, which must not cost today's answer
+    # A deleted or damaged experiment must not prevent the new answer.
+    except QuorumlabError as error:
         session.warn(f"not compared with {old.name}: {error}")
 
 
@@ -84,14 +101,14 @@ def _compare(session: Session, after: Sequence[RunRecord], earlier: Experiment) 
         or method_of(readable_config(earlier)).traits.explores
     ):
         session.listener.note(
-            f"not compared with {old}, because the runs of a search or a calibration are no sample. "
-            f"To see its result: quorumlab resume {old}"
+            f"not compared with {old}, because the runs of a search or a calibration are not a "
+            f"random sample. To see its result: quorumlab resume {old}"
         )
         return
     changes = changes_since(session.ledger, old, session.name, after, Question.of(session.config))
     if changes.regression.partners:
-        found = changes.findings
+        findings = changes.findings
         command = ("compare", session.name, "--against", old)
-        session.log.info("%s", "\n- ".join([found.answer.heading, *found.answer.texts]))
-        steps = [NextStep("each point:", command)] if found.tables else []
-        session.listener.changed(replace(found, next_steps=steps), session)
+        session.log.info("%s", "\n- ".join([findings.answer.heading, *findings.answer.texts]))
+        steps = [NextStep("each point:", command)] if findings.tables else []
+        session.listener.changed(replace(findings, next_steps=steps), session)

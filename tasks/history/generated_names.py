@@ -1,13 +1,15 @@
-"""Keep a command without a name from changing the results of an earlier experiment.
+"""Prevent a command without a name from changing the results of an earlier experiment.
 
-A generated name is the title and a hash of the runs, so a repeated command finds its experiment again.
-But two commands can have the same runs and other results: other checks quarantine other runs, and
-other costs give other numbers. Those settings are called the *judgement* here.
+A generated name consists of the title and a hash of the runs, so a repeated command finds its
+experiment again. But two commands can have the same runs and different results: different checks
+quarantine different runs, and different costs give different values. This module calls those
+settings the *judgement*.
 
-For example, a sweep is stored as `shop-3fa94c01`, and the user repeats it with a strict expectation.
-Under the usual name, that could turn the finished experiment into a failed one. So `name_apart` gives
-the second command a name whose hash covers the judgement too. Its runs are still reused. The usual name
-cannot simply cover the judgement, because it must stay the name that earlier releases have given.
+For example, a sweep is stored as `shop-3fa94c01`, and the user repeats it with a strict
+expectation. Under the usual name, that could turn the finished experiment into a failed one.
+`name_apart` therefore gives the second command a name whose hash also covers the judgement. The
+runs are still reused. The usual name cannot include the judgement, because it must match the name
+that earlier releases generated.
 """
 
 from __future__ import annotations
@@ -26,35 +28,39 @@ from quorumlab.sim_core.system.folders.workspace import Workspace
 
 
 def name_apart(config: ExperimentConfig, plan: Plan) -> str | None:
-    """Return another name for an unnamed experiment if its usual one has other checks or goals."""
+    """Return an alternative name for an unnamed experiment, or None to use the usual name.
+
+    The alternative is used if the experiment with the usual name has different checks or goals, or
+    if an experiment with the alternative name already exists.
+    """
     workspace = Workspace(config.workspace.expanduser().absolute())
     if config.experiment.name is not None or not workspace.has_ledger:
         return None
-    usual, own = generated_names(config, plan.key)
+    usual, alternative = generated_names(config, plan.key)
     with opened(workspace.folder) as (_, ledger):
         other = ledger.experiment(usual)
-        has_own = ledger.has_experiment(own)
+        has_alternative = ledger.has_experiment(alternative)
     is_taken = other is not None and _judgement(readable_config(other)) != _judgement(config)
-    return own if is_taken or has_own else None
+    return alternative if is_taken or has_alternative else None
 
 
 def with_name(config: ExperimentConfig, name: str | None) -> ExperimentConfig:
-    """Return a configuration with another name of its experiment."""
+    """Return a copy of the configuration with a different experiment name."""
     section = config.experiment.model_copy(update={"name": name})
     return config.model_copy(update={"experiment": section})
 
 
 def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
-    """Return the usual name of an experiment with this key, and the one of `name_apart`."""
+    """Return the usual and the alternative name (see `name_apart`) for an experiment key."""
     title = config.experiment.title
     key = planner_of(config).name_key(key)
     return f"{title}-{key[:8]}", f"{title}-{content_hash([key, _judgement(config)])[:8]}"
 
 
 def _judgement(config: ExperimentConfig) -> list[Any]:
-    """Return the settings that change the states or numbers of stored runs, or the points chosen."""
+    """Return the settings that affect the states or values of stored runs, or the chosen points."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
-    found: list[Any] = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
+    settings: list[Any] = [[dump_for_key(check) for check in checks], dict(config.comparison.cost)]
     if outcomes := steering_outcomes(config):
-        found.append(outcomes)
-    return [*found, *planner_of(config).beyond_key()]
+        settings.append(outcomes)
+    return [*settings, *planner_of(config).beyond_key()]

@@ -1,20 +1,23 @@
 """The rules for reusing an experiment's name: it may be repeated or extended, but not changed.
 
-`Growth` compares the first plan of a command with the stored experiment of that name. It looks for
-*conflicts*, in this order, and reports the first sort that it finds:
+`Growth` compares the first plan of a command with the stored experiment of the same name. It looks
+for *conflicts* in this order, and reports the first kind that it finds:
 
 1. Inputs that no study may change: the model's code and data, the seeds and the uncertain inputs.
-2. Settings that have steered the choice of runs. The kind of study knows these (`Continuation`).
-3. Fewer steps than are stored.
-4. Stored points that the new plan lacks. Points are matched by their settings, and not by their labels.
+2. Settings that have influenced the choice of runs. These depend on the kind of study
+   (`Continuation`).
+3. Fewer steps than are already stored.
+4. Stored points that are missing from the new plan. Points are matched by their settings, not by
+   their labels.
 
-Equal keys mean equal runs, so only the second sort is possible then. For example, a stored sweep over
-`tills=1,2` can grow to `tills=1,2,3`. But `tills=2,3` is a conflict, because its answer would silently
-lose a point.
+Equal experiment keys imply equal runs, so in that case only the second kind is possible. For
+example, a stored sweep over `tills=1,2` can grow to `tills=1,2,3`. But `tills=2,3` is a conflict,
+because the answer would silently lose a point.
 
-`check` refuses a conflict. `why_start_over` names the cases in which the stored experiment makes way
-instead: today's code cannot add to its runs, the user has set `experiment.keep_old`, the experiment has
-failed, or the kind of study allows it. The old results are kept in all these cases (`start_over`).
+`check` raises an error for a conflict. `why_start_over` detects the cases in which the stored
+experiment is set aside instead: the current code cannot add to its runs, the user has set
+`experiment.keep_old`, the experiment has failed, or the kind of study allows it. The old results
+are kept in all these cases (`start_over`).
 """
 
 from __future__ import annotations
@@ -46,7 +49,10 @@ DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
-    """Return False if the experiment failed before its first step or round, so its name can be reused."""
+    """Return False if the experiment failed before its first step or round, otherwise True.
+
+    The name of an experiment without results can be reused.
+    """
     if existing.state != State.FAILED:
         return True
     n_trial_runs = method_of(readable_config(existing)).traits.n_trial_runs
@@ -54,7 +60,7 @@ def has_results(ledger: Ledger, existing: Experiment) -> bool:
 
 
 class Growth:
-    """How the first plan of a command relates to the stored experiment of its name."""
+    """Compares the first plan of a command with the stored experiment of the same name."""
 
     def __init__(
         self, ledger: Ledger, existing: Experiment, plan: Plan, config: ExperimentConfig
@@ -70,8 +76,9 @@ class Growth:
     def plan(self) -> Plan:
         """The plan, with the points and replicates that the stored rounds have added."""
         plan = self._first
-        # A plan with `replicates` holds one round of drawn values. Its method asks for the others again.
-        if not self._is_adaptive or plan.replicates or self._other_steering:
+        # A plan with `replicates` holds only one round of drawn values. The method requests the
+        # other rounds again.
+        if not self._is_adaptive or plan.replicates or self._steering_conflicts:
             return plan
         return self._rules.continued(plan, *self._stored, each_run(self._ledger, plan.name))
 
@@ -79,7 +86,7 @@ class Growth:
         """Check that the command only repeats or extends the experiment.
 
         Raises:
-            ExperimentConflict: it changes something.
+            ExperimentConflict: the command would change the experiment.
         """
         if not self._conflicts:
             return
@@ -91,14 +98,14 @@ class Growth:
         )
 
     def why_start_over(self) -> str | None:
-        """Return why the stored experiment must make way for a new one, or None."""
+        """Return the reason why the stored experiment must be set aside, or None."""
         existing = self._existing
         config = self._config
         is_same_model = existing.config["model"] == config.model
         if is_same_model and existing.key != self.plan.key and (reason := self._why_outdated()):
             return reason
         if self._conflicts and (
-            config.experiment.keep_old or self._follows_failure() or self._makes_way()
+            config.experiment.keep_old or self._follows_failure() or self._method_starts_over()
         ):
             return f"{existing.name} exists with different settings: {'; '.join(self._conflicts)}"
         return None
@@ -108,7 +115,10 @@ class Growth:
         return stored_points(self._existing)
 
     def _follows_failure(self) -> bool:
-        """Return whether the experiment has failed, or has only stood in for this command that failed."""
+        """Return whether the stored experiment failed, or replaced a failed try of this command.
+
+        In the second case, the stored experiment itself comes from a different command.
+        """
         existing = self._existing
         command = self._config.output.command
         if existing.state == State.FAILED:
@@ -119,30 +129,32 @@ class Growth:
         last = next(former, existing)
         return last.state == State.FAILED and command_of(last) == command != command_of(existing)
 
-    def _makes_way(self) -> bool:
+    def _method_starts_over(self) -> bool:
         before = continuation_of(self._stored[0])
-        return self._rules.starts_over(before) and self._conflicts == self._other_steering
+        return self._rules.starts_over(before) and self._conflicts == self._steering_conflicts
 
     def _why_outdated(self) -> str | None:
-        """Return why today's code cannot add to the experiment, or None if it can."""
+        """Return why the current code cannot add to the experiment, or None if it can."""
         existing = self._existing
         model = load_model(self._config.model)
         if has_run(self._ledger, existing.name, RUNS.c.model_version != model.version()):
             return f"the code that simulates {existing.name} has changed{_upgrades(existing)}"
         runs = run_of_each_point(self._ledger, existing.name)
         stored = {label_of(existing, run): run.config for run in runs}
-        for label, now in zip(
+        for label, current in zip(
             self.plan.labels, map(result_relevant, self.plan.configs), strict=True
         ):
-            before = stored.get(label, now)
-            keys = {key for key in before | now if before.get(key) != now.get(key)} - {DRAWN}
+            before = stored.get(label, current)
+            keys = {key for key in before | current if before.get(key) != current.get(key)} - {
+                DRAWN
+            }
             if keys and (reason := Provenance.of(model).why_outdated(existing.name, keys)):
                 return reason
         return None
 
     @cached_property
-    def _other_steering(self) -> list[str]:
-        """The reasons why today's settings would not have led the method to the stored runs."""
+    def _steering_conflicts(self) -> list[str]:
+        """The reasons why the current settings would not have led the method to the stored runs."""
         rules = self._rules
         before = continuation_of(self._stored[0])
         return rules.conflicts(before) or rules.conflicts_of_checks(self._checks_fail_other_runs)
@@ -153,8 +165,10 @@ class Growth:
         if steering_checks(before) == steering_checks(config):
             return False
         runs = finished_runs(self._ledger, self._existing.name)
-        then, now = (Steering(self._ledger, each).failing(runs) for each in (before, config))
-        return then.keys() != now.keys()
+        failed_before, failed_now = (
+            Steering(self._ledger, settings).failing(runs) for settings in (before, config)
+        )
+        return failed_before.keys() != failed_now.keys()
 
     @cached_property
     def _conflicts(self) -> list[str]:
@@ -164,16 +178,16 @@ class Growth:
             is_same = planner_of(readable_config(existing)).is_identified_by(
                 existing.key, self.plan.key
             )
-            return [] if is_same and not self._is_adaptive else self._other_steering
+            return [] if is_same and not self._is_adaptive else self._steering_conflicts
         before, points = self._stored
-        conflicts = _other_inputs(existing, before, config) or self._other_steering
+        conflicts = _input_conflicts(existing, before, config) or self._steering_conflicts
         if not conflicts and before.simulation.steps > config.simulation.steps:
             return [f"it has {before.simulation.steps} steps already"]
         return conflicts or _lost_points(existing, before, points, self.plan)
 
 
 def command_of(experiment: Experiment) -> str | None:
-    """Return the command that has made an experiment, if it is known."""
+    """Return the command that created an experiment, or None if it is unknown."""
     return experiment.config.get("output", {}).get("command") or None
 
 
@@ -192,10 +206,10 @@ def _changed_files(existing: Experiment, config: ExperimentConfig) -> list[str]:
     return provenance.changed_files(config.workspace, existing.config, config.model_dump())
 
 
-def _other_inputs(
+def _input_conflicts(
     existing: Experiment, before: ExperimentConfig, config: ExperimentConfig
 ) -> list[str]:
-    """Return the changes that no study allows."""
+    """Return a description of each input change that no kind of study allows."""
     conflicts = []
     if files := _changed_files(existing, config):
         provenance = Provenance.of(load_model(config.model))
@@ -208,17 +222,20 @@ def _other_inputs(
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
-    had = before.experiment.seeds or ()
-    has = config.experiment.seeds or ()
-    if has and not had:
+    old_seeds = before.experiment.seeds or ()
+    new_seeds = config.experiment.seeds or ()
+    if new_seeds and not old_seeds:
         conflicts.append("it had no experiment.seeds")
-    elif has[: len(had)] != had:
+    elif new_seeds[: len(old_seeds)] != old_seeds:
         conflicts.append(
-            f"experiment.seeds must begin with {shortened(str(list(had)))}, in that order"
+            f"experiment.seeds must begin with {shortened(str(list(old_seeds)))}, in that order"
         )
     if before.uncertainty.identity() != config.uncertainty.identity():
-        conflicts.append("it had other uncertain inputs")
-    if len({getattr(each.design, "seed_per_point", False) for each in (before, config)}) > 1:
+        conflicts.append("it had different uncertain inputs")
+    if (
+        len({getattr(settings.design, "seed_per_point", False) for settings in (before, config)})
+        > 1
+    ):
         conflicts.append("design.seed_per_point differs")
     return conflicts
 
@@ -226,7 +243,7 @@ def _other_inputs(
 def _lost_points(
     existing: Experiment, before: ExperimentConfig, points: Sequence[Point], plan: Plan
 ) -> list[str]:
-    """Say which stored points a plan does not have."""
+    """Return messages about the stored points that are missing from a plan."""
     conflicts = []
     new = {content_hash(result_relevant(c)) for c in plan.configs}
     by_label = dict(zip(plan.labels, map(result_relevant, plan.configs), strict=True))
@@ -238,11 +255,14 @@ def _lost_points(
     for label, parts in zip(old.labels, map(result_relevant, old.configs), strict=True):
         if content_hash(parts) not in new:
             missing.append(label)
-            now = by_label.get(label, parts)
-            keys |= {key for key in parts | now if parts.get(key) != now.get(key)}
+            current_parts = by_label.get(label, parts)
+            keys |= {
+                key for key in parts | current_parts if parts.get(key) != current_parts.get(key)
+            }
     if keys == {"steps"}:
         conflicts.append(
-            "this model's runs cannot get more steps, as it is told their number or ignores its seed"
+            "this model's runs cannot get more steps, because the model takes the number of steps "
+            "as an input or ignores its seed"
         )
     elif missing:
         differences = f" in {', '.join(sorted(keys))}" if keys else ""

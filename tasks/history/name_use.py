@@ -1,17 +1,19 @@
-"""Decide what a command does with the stored experiment of its name.
+"""Decide what a command does with the stored experiment of the same name.
 
-`use_of_name` is the one function that decides. A command asks it before anything starts, so that a
-conflict is refused at once. The stage `register` asks it again under the experiment's lock, because
-another command may have changed the ledger in between.
+`use_of_name` is the only function that makes this decision. A command calls it before anything
+starts, so that a conflict is reported immediately. The stage `register` calls it again while
+holding the experiment's lock, because another command may have changed the ledger in between.
 
-For example, a user has run `experiment.name=rates` with 5 replicates. The same command is `SAME`, and
-one with 10 replicates is `EXTEND`. One with another seed is a conflict, unless `experiment.keep_old`
-makes it `START_OVER`. `growth` has the rules for that. A failed experiment makes way without that key,
-because a modeller who fixes a mistake repeats the same command, often many times a day.
+For example, a user has run `experiment.name=rates` with 5 replicates. Repeating the command gives
+`SAME`, and asking for 10 replicates gives `EXTEND`. A different seed is a conflict, unless
+`experiment.keep_old` turns it into `START_OVER`. `growth` has the rules. A failed experiment is set
+aside even without that setting, because a modeller who fixes a mistake repeats the same command,
+often many times a day.
 
-After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`. It asks only at a
-terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job the question would go unseen,
-and results must not be renamed without consent, so there the conflict stays an error.
+After a conflict, `prepare` in `flows/launch.py` offers to set `experiment.keep_old`, but only at a
+terminal (`flows/terminal/questions.py`). In a pipe or a scheduled job, nobody would see the
+question. Results must not be renamed without consent, so in those cases the conflict remains an
+error.
 """
 
 from __future__ import annotations
@@ -32,30 +34,30 @@ from quorumlab.tasks.history.growth import Growth, has_results
 
 
 class Way(Enum):
-    """How a plan relates to the stored experiment of its name."""
+    """How a plan relates to the stored experiment of the same name."""
 
     NEW = auto()
-    """There is none."""
+    """No experiment of that name is stored."""
     REPLACE = auto()
-    """It is another one, which failed before it had any result. It is deleted."""
+    """The stored experiment is different, and failed before it had any result. It is deleted."""
     SAME = auto()
-    """It has the same runs. Those without a result are simulated."""
+    """The stored experiment has the same runs. The runs without a result are simulated."""
     EXTEND = auto()
-    """The plan has its runs and more: further points, replicates or steps."""
+    """The plan has all the stored runs, plus further points, replicates or steps."""
     START_OVER = auto()
-    """Its runs must not be mixed with those of the plan. It is kept under a dated name."""
+    """The stored runs must not be mixed with the plan's. They are kept under a dated name."""
 
 
 @dataclass(frozen=True)
 class NameUse:
-    """What a command is going to do with its name."""
+    """The decision on how a command uses its experiment name."""
 
     way: Way
     plan: Plan
     """The command's plan, with the points and replicates that the stored rounds have added."""
     existing: Experiment | None = None
     goes_back: bool = False
-    """Whether `existing` is the experiment as it was before an unfinished extension, which is dropped."""
+    """Whether an unfinished extension is dropped, and `existing` is the state from before it."""
     reason: str = ""
     """Why the experiment starts over."""
 
@@ -63,17 +65,25 @@ class NameUse:
 def use_of_name(
     ledger: Ledger, plan: Plan, config: ExperimentConfig, *, may_start_over: bool = True
 ) -> NameUse:
-    """Return what the first plan of a command means for the experiment of its name. Nothing is written.
+    """Decide how a command's first plan relates to the stored experiment of the same name.
+
+    This function writes nothing.
+
+    Args:
+        ledger: The workspace's ledger.
+        plan: The command's first plan.
+        config: The command's configuration.
+        may_start_over: If False, `Way.START_OVER` is never chosen.
 
     Raises:
-        ExperimentConflict: the name exists and is another experiment.
-        ConfigurationError: a new experiment would share the folder of another.
+        ExperimentConflict: the name belongs to a different experiment.
+        ConfigurationError: a new experiment would share the folder of another experiment.
     """
     stored = ledger.experiment(plan.name)
     if stored is None:
-        _expect_own_folder(ledger, plan.name)
+        _check_case_collision(ledger, plan.name)
         return NameUse(Way.NEW, plan)
-    existing = _to_continue(ledger, stored, plan, config)
+    existing = _experiment_to_continue(ledger, stored, plan, config)
     goes_back = existing.key != stored.key
     is_empty = not has_results(ledger, existing)
     if is_empty and not planner_of(config).is_identified_by(plan.key, existing.key):
@@ -86,10 +96,13 @@ def use_of_name(
     return NameUse(way, growth.plan, existing, goes_back)
 
 
-def _to_continue(
+def _experiment_to_continue(
     ledger: Ledger, stored: Experiment, plan: Plan, config: ExperimentConfig
 ) -> Experiment:
-    """Return a stored experiment as it was before its unfinished extension, if the plan is that."""
+    """Return the stored experiment, or its state before an unfinished extension.
+
+    The earlier state is returned only if the plan matches it.
+    """
     if stored.key == plan.key or stored.state == State.FINISHED:
         return stored
     earlier = earlier_experiment(ledger, plan.name)
@@ -98,12 +111,16 @@ def _to_continue(
     return stored
 
 
-def _expect_own_folder(ledger: Ledger, name: str) -> None:
-    """The usual disks of macOS and Windows ignore case. On others, such names have always worked."""
+def _check_case_collision(ledger: Ledger, name: str) -> None:
+    """Raise an error if the name differs from another only by case, and the disk ignores case.
+
+    The default file systems of macOS and Windows ignore case. On other file systems, such names
+    have always been allowed.
+    """
     workspace = Workspace(ledger.workspace)
     if not (workspace.experiment(name).exists() or (workspace.folder / "LOGS").exists()):
         return
-    for other in (each.name for each in ledger.experiments()):
+    for other in (experiment.name for experiment in ledger.experiments()):
         if other != name and other.lower() == name.lower():
             raise ConfigurationError(
                 f"{name} would overwrite the files of {other}, as this disk ignores case. Choose another name",

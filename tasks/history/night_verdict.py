@@ -1,4 +1,4 @@
-"""The verdict on a night, as `regression.json` stores it and as people read it."""
+"""The verdict on a scheduled experiment, as stored in `regression.json` and as shown to users."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from quorumlab.sim_core.text.messages import listed
 FILE = "regression.json"
 MAX_SENTENCES = 200
 MOST_REPLICATES = 1_000
-"""More replicates are no practical advice for a study that runs every night."""
+"""Largest replicate count to recommend. More is impractical for a study that runs every night."""
 
 
 class Status(StrEnum):
-    """How a night has ended."""
+    """The result of a scheduled experiment's regression test."""
 
     PASSED = "passed"
     WORSE = "worse"
@@ -29,41 +29,43 @@ class Status(StrEnum):
 
 
 class Night(BaseModel, frozen=True):
-    """The verdict on one dated experiment of a study."""
+    """The verdict on one scheduled experiment (a *night*) of a study."""
 
     name: str
     study: str
     status: Status = Status.PASSED
     reference: str | None = None
-    """The last night that had passed or was accepted; None for the first. It is the reference of
-    every result that it does not list in `held`."""
+    """The last experiment that passed or was accepted, or None for the study's first experiment.
+
+    It is the reference for every result that its verdict does not list in `held`.
+    """
     changes: tuple[str, ...] = ()
-    """Files, libraries and settings that differ from those of `reference`."""
+    """The files, libraries and settings that differ from `reference`."""
     worse: tuple[str, ...] = ()
     others: tuple[str, ...] = ()
     """The remaining verdicts, significant ones first."""
     notes: tuple[str, ...] = ()
     undecided: tuple[str, ...] = ()
-    """The results that have too few replicates to show or to rule out that they are worse."""
+    """The results with too few replicates to confirm or rule out that they are worse."""
     replicates_needed: int | None = None
-    """About how many would decide them, if that can be told."""
+    """The approximate number of replicates needed to decide `undecided`, if it can be estimated."""
     held: tuple[Held, ...] = ()
-    """The results whose reference stays an earlier night, unless this one is accepted."""
+    """The results that keep an earlier experiment as their reference, unless this is accepted."""
     slower: tuple[str, ...] = ()
-    """The points whose runs take longer than in the reference's version. They leave `status` alone."""
+    """Sentences on points that run slower than the reference. They do not affect `status`."""
     speed: tuple[str, ...] = ()
     """The remaining sentences about speed."""
     speed_undecided: tuple[str, ...] = ()
-    """The points for which there was too little time to show or to rule out a slowdown."""
+    """The points for which there was too little time to confirm or rule out a slowdown."""
     speed_held: dict[str, str] = {}
-    """The earlier night that stays the reference of a point's speed, unless this one is accepted."""
+    """The earlier experiment that stays each point's speed reference, unless this is accepted."""
     decided_at: float = Field(default_factory=time.time)
     outcomes: tuple[Outcome, ...] = ()
-    """The outcomes that quorumlab has chosen, which the next night compares too."""
+    """The outcomes that quorumlab chose. The next scheduled experiment also compares them."""
 
     @property
     def outcome(self) -> str:
-        """The status in words, which do not call a night passed without saying what is open."""
+        """The status as text, with a qualifier if results are undecided or runs are slower."""
         words = str(self.status)
         if self.undecided and self.status == Status.PASSED:
             words += ", but too few replicates to know"
@@ -73,23 +75,23 @@ class Night(BaseModel, frozen=True):
 
     @property
     def headline(self) -> str:
-        """What has changed, the first thing that got worse, and what is not known."""
+        """A summary of the changes, the first result that got worse, and any undecided results."""
         if self.reference is None:
-            return "This is the first night of the study. The next will be compared with it."
+            return "This is the study's first experiment. The next will be compared with it."
         if self.changes:
             sentences = [f"Since {self.reference}: {listed(self.changes)}"]
         else:
             sentences = [f"Nothing has changed since {self.reference}, so nothing was simulated"]
-        sentences += self._on_results()
+        sentences += self._result_sentences()
         if self.slower:
-            sentences.append(_first_of(self.slower))
+            sentences.append(_first_with_count(self.slower))
         if self.speed_undecided:
             points = some(self.speed_undecided)
             sentences.append(f"There was too little time to know the speed of {points}")
         return " ".join(f"{sentence}." for sentence in sentences)
 
-    def _on_results(self) -> list[str]:
-        sentences = [_first_of(self.worse)] if self.worse else []
+    def _result_sentences(self) -> list[str]:
+        sentences = [_first_with_count(self.worse)] if self.worse else []
         if self.undecided:
             verb = "is" if len(self.undecided) == 1 else "are"
             text = (
@@ -107,11 +109,11 @@ class Night(BaseModel, frozen=True):
 
     @property
     def advice(self) -> str:
-        """What to do about a worse night."""
+        """The advice to show when the results are worse."""
         return f"If this is intended, run: quorumlab accept {self.name}"
 
     def to_markdown(self) -> str:
-        """Return the verdict as a page."""
+        """Return the verdict as a Markdown page."""
         parts = [f"# {self.name}: {self.outcome}", for_markdown(self.headline)]
         if self.status == Status.WORSE:
             parts.append(for_markdown(self.advice))
@@ -120,7 +122,7 @@ class Night(BaseModel, frozen=True):
             "Notes": self.notes,
             "Speed": (*self.slower, *self.speed),
             "Other results": self.others,
-            "References that stay": self._on_references(),
+            "References that stay": self._reference_lines(),
         }
         for title, lines in sections.items():
             items = [f"- {for_markdown(line)}" for line in lines[:MAX_SENTENCES]]
@@ -130,17 +132,17 @@ class Night(BaseModel, frozen=True):
                 parts += [f"## {title}", "\n".join(items)]
         return "\n\n".join(parts)
 
-    def _on_references(self) -> tuple[str, ...]:
+    def _reference_lines(self) -> tuple[str, ...]:
         if self.status != Status.PASSED:
             return ()
         results: dict[str, list[str]] = {}
-        for each in self.held:
-            results.setdefault(each.night, []).append(f"{each.metric} of {each.point}")
+        for result in self.held:
+            results.setdefault(result.night, []).append(f"{result.metric} of {result.point}")
         for point, night in self.speed_held.items():
             results.setdefault(night, []).append(f"the speed of {point}")
         return tuple(f"{night}: {listed(names)}" for night, names in results.items())
 
 
-def _first_of(sentences: tuple[str, ...]) -> str:
+def _first_with_count(sentences: tuple[str, ...]) -> str:
     first, *others = sentences
     return f"{first}, and {len(others)} more" if others else first

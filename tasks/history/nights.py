@@ -1,13 +1,15 @@
-"""A repeated study as a regression test. A night is one dated experiment of it.
+"""Use a scheduled study as a regression test. A *night* is one dated experiment of the study.
 
-Each night is compared with the last one that passed or was accepted, and its verdict is a file in
-its folder. That file also lists the results that keep an older reference, by the rule in
-`sim_core/analysis/references.py`. So the last good night knows every reference, and accepting a
-night makes it the reference of all its results. A verdict of an earlier release lists none.
+Each experiment is compared with the last experiment that passed or was accepted, and the verdict is
+stored as a file in the experiment's folder. The verdict also lists the results that keep an older
+reference, following the rule in `sim_core/analysis/references.py`. The last good verdict therefore
+identifies every reference, and accepting an experiment makes it the reference for all its results.
+Verdicts written by earlier releases list no older references.
 
-The verdict also lists the outcomes that were chosen, and later nights keep them. Suppose that the reference
-has an outbreak, and an edit makes it so much worse that it no longer falls back within the run. A new choice
-would be about the last value alone, and the peak would lose its reference.
+The verdict also lists the chosen outcomes, which later experiments keep. Suppose that the reference
+has an outbreak, and an edit makes the outbreak so much worse that it no longer subsides within the
+run. Choosing the outcomes again would select only the last value, and the peak would lose its
+reference.
 """
 
 from __future__ import annotations
@@ -41,7 +43,7 @@ from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.owner import owner_of
 
 SPEED_FOLDER = "speed"
-"""In a night's folder and in its MLflow run: its benchmark, and the profile of a slowdown."""
+"""Subfolder for the benchmark and any slowdown profile, in the workspace and in MLflow."""
 MAX_TAG = 4_000
 
 
@@ -53,7 +55,16 @@ def dated_names(title: str) -> Iterator[str]:
 
 
 def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str) -> str:
-    """Return a free dated name, or that of today's attempt at the same experiment if it has no verdict."""
+    """Return the dated name for a scheduled experiment that starts now.
+
+    The name is unused, or belongs to today's attempt at the same experiment that has no verdict.
+
+    Args:
+        workspace: The workspace that holds the verdicts.
+        ledger: The workspace's ledger.
+        title: The study's title, with which the name begins.
+        key: The key of the planned experiment.
+    """
 
     def is_usable(name: str) -> bool:
         existing = ledger.experiment(name)
@@ -67,143 +78,153 @@ def judge_night(
 ) -> Night:
     """Compare a finished experiment with the references of its results, and store the verdict.
 
+    Args:
+        workspace: The workspace that holds the verdicts.
+        ledger: The workspace's ledger.
+        study: The study to which the experiment belongs.
+        config: The experiment's configuration, including its name.
+
     Raises:
-        WorkspaceError: the verdict of an earlier night is damaged.
+        WorkspaceError: the verdict of an earlier experiment is damaged.
     """
     name = str(config.experiment.name)
     after = collect_results(ledger, name).records
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
     if good := _good_nights(workspace, ledger, study):
-        night = night.model_copy(update=_verdict(ledger, good, config, after, night.notes))
+        night = night.model_copy(update=_verdict_fields(ledger, good, config, after, night.notes))
     if not night.outcomes:
-        night = night.model_copy(update={"outcomes": _chosen(ledger, config, after)})
+        night = night.model_copy(update={"outcomes": _choose_outcomes(ledger, config, after)})
     write_night(workspace, night)
     return night
 
 
-def _chosen(
+def _choose_outcomes(
     ledger: Ledger, config: ExperimentConfig, runs: Sequence[RunRecord]
 ) -> tuple[Outcome, ...]:
-    """Return the outcomes that quorumlab chooses for the runs of one night."""
+    """Return the outcomes that quorumlab chooses for the runs of one experiment."""
     if not Question.of(config).leaves_outcomes_open:
         return ()
-    return _to_keep(meanings_of(with_stored_outcomes(ledger, runs)).outcomes)
+    return _outcomes_to_keep(meanings_of(with_stored_outcomes(ledger, runs)).outcomes)
 
 
-def _to_keep(outcomes: Sequence[Outcome]) -> tuple[Outcome, ...]:
-    return tuple(each for each in outcomes if not (each.is_minor or each.is_given))
+def _outcomes_to_keep(outcomes: Sequence[Outcome]) -> tuple[Outcome, ...]:
+    return tuple(outcome for outcome in outcomes if not (outcome.is_minor or outcome.is_given))
 
 
-def _verdict(
+def _verdict_fields(
     ledger: Ledger,
     good: Sequence[Night],
     config: ExperimentConfig,
     after: Sequence[RunRecord],
     warnings: Sequence[str],
 ) -> dict[str, Any]:
-    """Return the fields of a night that follows the `good` ones."""
+    """Return the `Night` fields for an experiment, given the study's earlier good verdicts."""
     last = good[-1]
     name = str(config.experiment.name)
     question = Question.of(config)
-    held, of_deleted = _references(good)
+    held, deletion_notes = _references(good)
     outcomes = last.outcomes if last.status == Status.PASSED else ()
-    if not outcomes:  # an accepted night starts afresh, and earlier releases stored none
-        outcomes = _chosen(ledger, config, collect_results(ledger, last.name).records)
+    if not outcomes:  # an accepted experiment starts again, and earlier releases stored no outcomes
+        outcomes = _choose_outcomes(ledger, config, collect_results(ledger, last.name).records)
     changes = changes_since(ledger, last.name, name, after, question, held, outcomes)
-    is_repeat = _runs(changes.before) == _runs(after)
-    found: dict[str, Any] = {"reference": last.name}
-    found["outcomes"] = _to_keep(changes.regression.outcomes)
+    is_repeat = _run_identities(changes.before) == _run_identities(after)
+    fields: dict[str, Any] = {"reference": last.name}
+    fields["outcomes"] = _outcomes_to_keep(changes.regression.outcomes)
     if last.status == Status.PASSED:
-        found["speed_held"] = last.speed_held
+        fields["speed_held"] = last.speed_held
     if is_repeat and not held:
-        return found
-    if is_repeat and not of_deleted and _has_same_evidence(ledger, last, config):
+        return fields
+    if is_repeat and not deletion_notes and _has_same_evidence(ledger, last, config):
         # Testing the same runs a second time would be a second chance of a false alarm.
-        kept = {"held": last.held, "undecided": last.undecided}
-        advice = _how_to_know(ledger, last.undecided, last.replicates_needed, last.held)
+        carried_over = {"held": last.held, "undecided": last.undecided}
+        advice = _advice_for_undecided(ledger, last.undecided, last.replicates_needed, last.held)
         return (
-            found
-            | kept
+            fields
+            | carried_over
             | {"replicates_needed": last.replicates_needed, "notes": (*advice, *warnings)}
         )
     regression = changes.regression
     worse = changes.regression.worse
-    every = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
-    ranked = sorted(every, key=lambda each: not each.is_finding)
-    staying = tuple(held_after(regression, last.name, held, question.alpha))
+    comparisons = *regression.of_outcomes.overall, *regression.of_outcomes.comparisons
+    ranked = sorted(comparisons, key=lambda comparison: not comparison.is_finding)
+    still_held = tuple(held_after(regression, last.name, held, question.alpha))
     open_results = undecided(regression)
     names = tuple(f"{c.metric} of {c.point}" for c in open_results)
     n_needed = replicates_to_know(open_results, question.alpha)
     notes = [
-        *_how_to_know(ledger, names, n_needed, staying),
-        *_where_losses_began(changes, staying, last.name, name),
-        *of_deleted,
+        *_advice_for_undecided(ledger, names, n_needed, still_held),
+        *_where_losses_began(changes, still_held, last.name, name),
+        *deletion_notes,
         *warnings,
         *changes.of_units,
         *regression.notes,
     ]
-    return found | {
+    return fields | {
         "status": Status.WORSE if worse else Status.PASSED,
         "changes": () if is_repeat else _causes(changes, after),
         "worse": tuple(worse),
-        "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
+        "others": tuple(
+            comparison.sentence for comparison in ranked if comparison.sentence not in worse
+        ),
         "undecided": names,
         "replicates_needed": n_needed,
-        "held": staying,
+        "held": still_held,
         "notes": tuple(dict.fromkeys(notes)),
     }
 
 
 def _references(good: Sequence[Night]) -> tuple[list[Held], list[str]]:
-    """Return the results that the last good night is not the reference of, and notes on lost ones.
+    """Return the results that have an older reference, and notes about deleted references.
 
-    A deleted night is replaced by the oldest one that was compared with it, so that as much of the
-    history as possible still counts.
+    "Older" means older than the last good experiment. A deleted reference is replaced by the oldest
+    experiment that was compared with it, to preserve as much of the history as possible.
     """
     last = good[-1]
     if last.status == Status.ACCEPTED:
         return [], []
     names = {night.name for night in good[:-1]}
-    heirs: dict[tuple[str, str, str], tuple[str, str]] = {}
+    replacements: dict[tuple[str, str, str], tuple[str, str]] = {}
     for night in good:
-        for each in night.held:
-            heirs.setdefault((each.night, each.point_there, each.metric), (night.name, each.point))
+        for result in night.held:
+            replacements.setdefault(
+                (result.night, result.point_there, result.metric), (night.name, result.point)
+            )
     held = []
     notes = []
-    for each in last.held:
-        if each.night in names:
-            held.append(each)
+    for result in last.held:
+        if result.night in names:
+            held.append(result)
             continue
-        heir, point = heirs[each.night, each.point_there, each.metric]
-        held.append(each.model_copy(update={"night": heir, "point_there": point}))
+        replacement, point = replacements[result.night, result.point_there, result.metric]
+        held.append(result.model_copy(update={"night": replacement, "point_there": point}))
         notes.append(
-            f"The reference {each.night} is gone, so {heir} takes its place. "
-            "A loss between these two is not seen any more"
+            f"The reference {result.night} is gone, so {replacement} takes its place. "
+            "A loss between these two experiments can no longer be detected"
         )
     return held, notes
 
 
 def _has_same_evidence(ledger: Ledger, last: Night, config: ExperimentConfig) -> bool:
-    """Return whether the question is still that of the last night, and no reference was extended."""
+    """Return whether the question is unchanged since `last`, and no reference was extended."""
     if Question.of(readable_config(find_experiment(ledger, last.name))) != Question.of(config):
         return False
-    names = {last.name, *(each.night for each in last.held)}
+    names = {last.name, *(result.night for result in last.held)}
     return all(find_experiment(ledger, name).updated_at <= last.decided_at for name in names)
 
 
-def _how_to_know(
+def _advice_for_undecided(
     ledger: Ledger, results: Sequence[str], n_needed: int | None, held: Sequence[Held]
 ) -> list[str]:
-    """Return the advice for undecided results. Runs are compared in pairs, so both sides need more."""
+    """Return advice for undecided results. Runs are paired, so both experiments need more runs."""
     wanted = set(results)
     nights = dict.fromkeys(
-        each.night for each in held if f"{each.metric} of {each.point}" in wanted
+        result.night for result in held if f"{result.metric} of {result.point}" in wanted
     )
     if not nights:
         return []
     if n_needed is not None and n_needed > MOST_REPLICATES:
-        advice = "To know about larger losses, raise comparison.smallest_effect in the study"
-        return [f"No practical number of replicates would tell. {advice}"]
+        advice = "To test only for larger losses, raise comparison.smallest_effect in the study"
+        return [f"No practical number of replicates would decide this. {advice}"]
     setting = f"experiment.replicates={n_needed or 'N'}"
     sizes = {n: readable_config(find_experiment(ledger, n)).experiment.replicates for n in nights}
     short = [night for night in nights if n_needed is None or sizes[night] < n_needed]
@@ -211,15 +232,15 @@ def _how_to_know(
         return [f"To know, set {setting} in the study"]
     commands = listed([f"quorumlab resume {night} {setting}" for night in short])
     more = "" if n_needed else ", with a larger N,"
-    return [
-        f"To know, set {setting}{more} in the study, and give the reference as many: {commands}"
-    ]
+    return [f"To know, set {setting}{more} in the study, and extend the reference too: {commands}"]
 
 
 def _where_losses_began(changes: Changes, held: Sequence[Held], last: str, name: str) -> list[str]:
-    """Return a note for each older night that a result is worse than."""
+    """Return a note for each reference older than `last` against which a result is worse."""
     worse = {(c.point, c.metric) for c in changes.regression.comparisons if is_worse(c)}
-    nights = dict.fromkeys(each.night for each in held if (each.point, each.metric) in worse)
+    nights = dict.fromkeys(
+        result.night for result in held if (result.point, result.metric) in worse
+    )
     return [
         f"Smaller losses may have added up since {night}. "
         f"To see all that has changed, run: quorumlab compare {name} --against {night}"
@@ -229,15 +250,16 @@ def _where_losses_began(changes: Changes, held: Sequence[Held], last: str, name:
 
 
 def accept_night(workspace: Workspace, ledger: Ledger, name: str) -> Night:
-    """Make a night the reference of all its results, and of their speed.
+    """Accept a scheduled experiment as the reference for all its results and their speed.
 
     Raises:
-        UserError: there is no such night.
+        UserError: no scheduled experiment of that name has a verdict.
     """
     find_experiment(ledger, name)
     if (night := read_night(workspace, name)) is None:
         raise UserError(
-            f"{name} is no finished night of a study. The deployment `study` runs these"
+            f"{name} is not a finished experiment of a scheduled study. "
+            "The deployment `study` runs scheduled studies"
         )
     night = night.model_copy(update={"status": Status.ACCEPTED, "decided_at": time.time()})
     write_night(workspace, night)
@@ -245,10 +267,10 @@ def accept_night(workspace: Workspace, ledger: Ledger, name: str) -> Night:
 
 
 def read_night(workspace: Workspace, name: str) -> Night | None:
-    """Return the verdict on an experiment; None if it has none.
+    """Return the verdict on an experiment, or None if there is no verdict.
 
     Raises:
-        WorkspaceError: its file is damaged.
+        WorkspaceError: the verdict file is damaged.
     """
     file = workspace.experiment(name) / FILE
     try:
@@ -257,16 +279,16 @@ def read_night(workspace: Workspace, name: str) -> Night | None:
         return None
     except ValueError as error:
         raise WorkspaceError(
-            f"{file} is damaged. Restore it, or move it away to skip that night"
+            f"{file} is damaged. Restore it, or move it away to skip that experiment"
         ) from error
-    return night.model_copy(update={"name": name})  # it may have been renamed
+    return night.model_copy(update={"name": name})  # the experiment may have been renamed
 
 
 def publish_night(ledger: Ledger, night: Night) -> None:
     """Add the verdict to the experiment's run in MLflow, if it has one.
 
     Raises:
-        ServiceUnavailable: MLflow does not answer.
+        ServiceUnavailable: MLflow does not respond.
     """
     point = next(
         (run.mlflow_run_id for run in ledger.runs_of(night.name) if run.mlflow_run_id), None
@@ -299,22 +321,28 @@ def write_night(workspace: Workspace, night: Night) -> None:
 
 
 def _good_nights(workspace: Workspace, ledger: Ledger, study: str) -> list[Night]:
-    """Return the nights of a study that passed or were accepted, in the order of those decisions."""
-    nights = filter(None, (read_night(workspace, each.name) for each in ledger.experiments()))
+    """Return a study's passed or accepted verdicts, ordered by the time of the decision."""
+    nights = filter(
+        None, (read_night(workspace, experiment.name) for experiment in ledger.experiments())
+    )
     good = [night for night in nights if night.study == study and night.status != Status.WORSE]
     return sorted(good, key=lambda night: night.decided_at)
 
 
-def _runs(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
+def _run_identities(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
     return {(run.label, run.run_id, run.horizon) for run in records}
 
 
 def _causes(changes: Changes, after: Sequence[RunRecord]) -> tuple[str, ...]:
-    """Return why two nights have different runs."""
+    """Return the reasons why two scheduled experiments have different runs."""
     partners = changes.regression.partners
     kept = {*partners.values()}
     causes = list(changes.causes)
     causes += [f"point {run.label} removed" for run in changes.before if run.label not in kept]
     causes += [f"point {run.label} added" for run in after if run.label not in partners]
-    causes += [f"point {was} renamed to {now}" for now, was in partners.items() if was != now]
+    causes += [
+        f"point {old_label} renamed to {new_label}"
+        for new_label, old_label in partners.items()
+        if old_label != new_label
+    ]
     return tuple(dict.fromkeys(causes)) or ("the model's data or libraries changed",)

@@ -1,6 +1,7 @@
-"""Start an experiment over if today's code cannot continue it. Its results are kept under another name.
+"""Start an experiment over if the current code cannot continue it, and rename the old results.
 
-`name_use.py` decides that an experiment starts over, and `flows/experiment.py` then calls this module.
+`name_use.py` decides that an experiment starts over, and `flows/experiment.py` then calls this
+module.
 """
 
 from __future__ import annotations
@@ -20,26 +21,27 @@ from quorumlab.tasks.history.name_use import Way, use_of_name
 
 @dataclass(frozen=True)
 class RenamedExperiment:
-    """An experiment that has given up its name."""
+    """An experiment that was renamed to free its name for a new experiment."""
 
     name: str
-    """Its new name."""
+    """The new name of the old experiment."""
     reason: str
     is_expected: bool = False
-    """Whether the user has asked for it, or the experiment has failed."""
+    """Whether the user asked for the rename, or the old experiment had failed."""
 
     def __str__(self) -> str:
         return f"{self.reason}, so the experiment starts over. Its earlier results are kept as {self.name}"
 
 
 def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperiment | None:
-    """Rename the stored experiment of a plan's name, if their runs must not be mixed.
+    """Rename the stored experiment with the plan's name, if their runs must not be mixed.
 
-    This happens before the new experiment takes the lock of that name, so it cannot be left to
-    `register`. The name is judged again here, since another command may have started over first.
+    The rename must happen before the new experiment takes the lock on that name, so it cannot be
+    left to `register`. `use_of_name` is called again here, because another command may have started
+    over first.
 
     Raises:
-        UserError: the workspace cannot be used, or that experiment is still running.
+        UserError: the workspace cannot be used, or the stored experiment is still running.
     """
     workspace = open_workspace(config.workspace)
     remember_ledger(workspace, config.ledger)

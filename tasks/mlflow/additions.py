@@ -1,8 +1,9 @@
-"""What users have added to an MLflow run of ours, and how it moves to the run that replaces it.
+"""Find the data that users added to one of our MLflow runs, and copy it to the replacement run.
 
-Users add tags, notes and files in MLflow, which does not record who wrote what. So each run has
-hidden tags with a short hash of every tag, line of description, parameter, metric and file that
-quorumlab has written to it. Whatever is not in this record is a user's.
+Users can add tags, notes and files in MLflow, which does not record who wrote them. Each run
+therefore has hidden tags, the *record*, with a short hash of every tag, description line,
+parameter, metric and file that quorumlab wrote to the run. Anything not in the record was added by
+a user.
 
 For example, a user tags a point `reviewed=yes`, and then adds replicates. That tag is not in the
 old run's record, so `copy_additions` sets it on the new run before the old one is deleted.
@@ -29,13 +30,14 @@ NOTE = "mlflow.note.content"
 NAME = "mlflow.runName"
 PARENT = "mlflow.parentRunId"
 WRITTEN = "mlflow.quorumlab.written."
-"""Prefix of the tags with the hashes. MLflow's pages hide tags that begin with `mlflow.`."""
+"""Prefix of the tags that hold the hashes. MLflow's UI hides tags that begin with `mlflow.`."""
 SHOWN_BY = "mlflow.quorumlab.shown_by"
+"""Tag of a run that is or was live. Its value is the name of the command's reminder file."""
 LIVE = "live/"
-"""A run with this tag has shown the progress of a command, in the metrics with this prefix."""
+"""Prefix of the metrics in which a live run shows the progress of a command."""
 NEVER_COPIED = ("quorumlab.", WRITTEN, SHOWN_BY, NOTE, PARENT)
 MAX_TAG = 5_000
-"""Characters that every version of MLflow's own server accepts. Azure ML accepts only 1,000."""
+"""Tag length that every version of MLflow's server accepts. Azure ML accepts only 1,000."""
 EARLIER = "*From the description of earlier results:*"
 
 
@@ -46,7 +48,14 @@ def _hash(*item: object) -> str:
 def record_of(
     tags: Mapping[str, str], params: Iterable[str], metrics: Iterable[str], files: Mapping[str, int]
 ) -> dict[str, str]:
-    """Return the tags that record what quorumlab writes to a run. Files are given with their size."""
+    """Return the tags that record the data quorumlab writes to a run.
+
+    Args:
+        tags: The run's tags, including its description.
+        params: The keys of the run's parameters.
+        metrics: The keys of the run's metrics.
+        files: The size in bytes of each file, by path.
+    """
     hashes = {
         *(_hash("tag", key, value) for key, value in tags.items()),
         *(_hash("line", line) for line in tags.get(NOTE, "").splitlines() if line),
@@ -60,7 +69,7 @@ def record_of(
 
 @dataclass(frozen=True)
 class Additions:
-    """What users have added to a run."""
+    """The data that users have added to an MLflow run."""
 
     run: Run
     tags: Mapping[str, str]
@@ -80,11 +89,21 @@ class Additions:
 def additions_to(
     client: MlflowClient, run_id: str, successor: str | None, settings: Collection[str]
 ) -> Additions:
-    """Return what users have added to a run. `settings` are the keys of quorumlab's parameters."""
+    """Return the data that users have added to an MLflow run.
+
+    Args:
+        client: The MLflow client.
+        run_id: The ID of the run to inspect.
+        successor: The ID of the run that replaces it, if any. Used only if the run has no record.
+        settings: The keys of the parameters that quorumlab writes. Used only if the run has no
+            record.
+    """
     run = client.get_run(run_id)
     data = run.data
-    files = dict(_files(client, run_id))
-    written = _written(data.tags) or _written(_guess(client, run, files, successor, settings))
+    files = dict(_list_files(client, run_id))
+    written = _recorded_hashes(data.tags) or _recorded_hashes(
+        _guess_record(client, run, files, successor, settings)
+    )
 
     def is_added(*item: object) -> bool:
         return _hash(*item) not in written
@@ -107,19 +126,26 @@ def additions_to(
 
 
 def _is_result(run: Run, key: str) -> bool:
-    """Return whether a metric may be the first result of a live point, whose record lists no metrics."""
+    """Return whether a metric may be the `Result/` metric that was logged while the run was live.
+
+    The record of a live run lists no metrics, so the record cannot show this.
+    """
     return SHOWN_BY in run.data.tags and key.startswith(RESULT)
 
 
 def lasting_metrics(run: Run) -> dict[str, float]:
-    """Return the metrics of a run without those that have shown its progress."""
+    """Return a run's metrics, excluding the live progress metrics."""
     was_live = SHOWN_BY in run.data.tags
     return {k: v for k, v in run.data.metrics.items() if not (was_live and k.startswith(LIVE))}
 
 
 def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
-    """Return whether each parameter of a run is among these, or is a user's with another key."""
-    written = _written(run.data.tags)
+    """Return whether `params` can be logged to an existing run.
+
+    Each of the run's parameters must either have the same value in `params`, or have been added by
+    a user under a key that is not in `params`.
+    """
+    written = _recorded_hashes(run.data.tags)
     return all(
         params[key] == value if key in params else _hash("param", key) not in written
         for key, value in run.data.params.items()
@@ -127,37 +153,40 @@ def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
 
 
 def tags_to_update(run: Run, wanted: Mapping[str, str]) -> dict[str, str]:
-    """Return the tags to set so that a run has the wanted ones, with a user's name and description."""
-    present = run.data.tags
-    written = _written(run.data.tags)
+    """Return the tags to set to bring a run up to `wanted`, keeping a user's name and notes."""
+    current_tags = run.data.tags
+    written = _recorded_hashes(run.data.tags)
     tags = dict(wanted)
-    if _hash("tag", NAME, present.get(NAME)) not in written:
+    if _hash("tag", NAME, current_tags.get(NAME)) not in written:
         del tags[NAME]
     lines = (x for x in _note_of(run).splitlines() if _hash("line", x) not in written)
     if note := "\n".join(lines).strip():
         joined = f"{tags[NOTE]}\n\n{note}".strip()
         tags[NOTE] = joined if len(joined) <= MAX_TAG else note
-    return {key: value for key, value in tags.items() if present.get(key) != value}
+    return {key: value for key, value in tags.items() if current_tags.get(key) != value}
 
 
 def _note_of(run: Run) -> str:
-    """Return a run's description as it was before the run had its id."""
+    """Return a run's description, with the run's ID replaced by the placeholder `OWN_RUN`."""
     return str(run.data.tags.get(NOTE, "")).replace(f"&run_uuid={run.info.run_id}", OWN_RUN)
 
 
-def _written(tags: Mapping[str, str]) -> set[str]:
+def _recorded_hashes(tags: Mapping[str, str]) -> set[str]:
     return {item for key, part in tags.items() if key.startswith(WRITTEN) for item in part.split()}
 
 
-def _guess(
+def _guess_record(
     client: MlflowClient,
     run: Run,
     files: Mapping[str, int],
     successor: str | None,
     settings: Collection[str],
 ) -> dict[str, str]:
-    """Return the record of a run of quorumlab 0.1, which wrote none. In doubt, it is a user's."""
-    ours = dict(_files(client, successor)) if successor else {}
+    """Guess the record of a run from quorumlab 0.1, which wrote no record.
+
+    Anything of uncertain origin is attributed to the user.
+    """
+    successor_files = dict(_list_files(client, successor)) if successor else {}
     metrics = [
         key
         for key in run.data.metrics
@@ -165,19 +194,26 @@ def _guess(
         or client.get_metric_history(run.info.run_id, key)[0].timestamp < run.info.start_time
     ]
     tags = client.get_run(successor).data.tags if successor else {}
-    return record_of(tags, settings, metrics, {path: files[path] for path in files if path in ours})
+    return record_of(
+        tags, settings, metrics, {path: files[path] for path in files if path in successor_files}
+    )
 
 
-def _files(client: MlflowClient, run: str, folder: str | None = None) -> Iterator[tuple[str, int]]:
+def _list_files(
+    client: MlflowClient, run: str, folder: str | None = None
+) -> Iterator[tuple[str, int]]:
     for entry in client.list_artifacts(run, folder):
         if entry.is_dir:
-            yield from _files(client, run, entry.path)
+            yield from _list_files(client, run, entry.path)
         else:
             yield entry.path, entry.file_size or 0
 
 
 def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bool:
-    """Copy additions to a run; return whether all had room there. Repeating it doubles nothing."""
+    """Copy users' additions to the run `successor`, and return whether all could be copied.
+
+    Calling this function again creates no duplicates.
+    """
     from mlflow.entities import Param
 
     old = added.run
@@ -185,7 +221,9 @@ def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bo
     for key, value in added.tags.items():
         client.set_tag(successor, key, value)
     params = [Param(key, value) for key, value in added.params.items() if key not in new.params]
-    metrics = [key for key in added.metrics if _hash("metric", key) not in _written(new.tags)]
+    metrics = [
+        key for key in added.metrics if _hash("metric", key) not in _recorded_hashes(new.tags)
+    ]
     values = [value for key in metrics for value in client.get_metric_history(old.info.run_id, key)]
     client.log_batch(successor, values, params)
     if added.datasets:
@@ -197,24 +235,24 @@ def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bo
         _copy_files(client, added, successor),
         len(metrics) == len(added.metrics),
         all(new.params.get(key, value) == value for key, value in added.params.items()),
-        not added.has_models,  # a model names the run that logged it
+        not added.has_models,  # a logged model refers to the run that logged it
     )
     return all(copied)
 
 
-def _copy_note(client: MlflowClient, note: str, successor: str, present: str) -> bool:
-    if not note or present.endswith(note):
+def _copy_note(client: MlflowClient, note: str, successor: str, current_note: str) -> bool:
+    if not note or current_note.endswith(note):
         return True
-    joined = f"{present}\n\n{EARLIER}\n\n{note}" if present else note
+    joined = f"{current_note}\n\n{EARLIER}\n\n{note}" if current_note else note
     if fits := len(joined) <= MAX_TAG:
         client.set_tag(successor, NOTE, joined)
     return fits
 
 
 def _copy_files(client: MlflowClient, added: Additions, successor: str) -> bool:
-    present = dict(_files(client, successor)) if added.files else {}
-    for path in added.files.keys() - present.keys():
+    existing_files = dict(_list_files(client, successor)) if added.files else {}
+    for path in added.files.keys() - existing_files.keys():
         with TemporaryFolder() as folder:
             file = client.download_artifacts(added.run.info.run_id, path, str(folder))
             client.log_artifact(successor, file, path.rpartition("/")[0] or None)
-    return all(present.get(path, size) == size for path, size in added.files.items())
+    return all(existing_files.get(path, size) == size for path, size in added.files.items())

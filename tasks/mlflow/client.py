@@ -1,4 +1,4 @@
-"""Connection to MLflow: its address, its experiments, and its errors as one warning."""
+"""Connect to MLflow: resolve its address, find experiments, and turn errors into one warning."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES"
 PATIENT_RETRIES = "7"
 TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
 MANY_RUNS = 20
-"""Fewer take MLflow itself less than a second."""
+"""Minimum number of runs for using `direct`. MLflow's client writes fewer in under a second."""
 SQLITE = "sqlite:///"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 FORBIDDEN = r"error code 403|PERMISSION_DENIED"
@@ -47,7 +47,7 @@ CAUSES = {
     "name there, ask for the permission EDIT, or set tracking.prefix=YOUR_NAME/ to get your own",
 }
 WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
-"""Schemes of the stores that leave it to the client where files go."""
+"""URI schemes of the stores that let the client choose where artifacts are saved."""
 LOGGERS = ("alembic", "mlflow", "mlflow.store.db.utils", "urllib3.connectionpool")
 Result = TypeVar("Result")
 SETTINGS = {
@@ -63,15 +63,15 @@ def tracking_address(tracking: TrackingConfig, workspace: Path) -> str:
     """Return MLflow's tracking URI.
 
     Raises:
-        ConfigurationError: `tracking=mlflow_server` without an address.
+        ConfigurationError: `tracking=mlflow_server` is set without an address.
     """
     if tracking.kind == "mlflow_local":
         return f"sqlite:///{workspace.absolute() / DATABASE}"
     address = tracking.uri or os.environ.get("MLFLOW_TRACKING_URI")
     if not address and tracking.kind == "mlflow_caller":
         raise ConfigurationError(
-            "the address of this experiment's MLflow had a password, so it was not stored. "
-            "Set MLFLOW_TRACKING_URI to it again"
+            "this experiment's MLflow address was not stored, because it contains a password. "
+            "Set MLFLOW_TRACKING_URI to that address again"
         )
     if not address:
         raise ConfigurationError(
@@ -104,13 +104,19 @@ def mlflow_client(
     *,
     n_runs: int = 0,
 ) -> Iterator[MlflowClient]:
-    """Yield an MLflow client. Only one process per workspace has one at a time.
+    """Yield an MLflow client. A lock allows only one process per workspace to hold a client.
 
-    `n_runs` is the number of MLflow runs that the experiment has. Many are written by `direct`.
+    Args:
+        tracking: The tracking settings.
+        workspace: The workspace folder.
+        failure: The exception class to raise if MLflow fails.
+        n_runs: The number of MLflow runs in the experiment. From `MANY_RUNS` on, the client writes
+            to the workspace's database with plain SQL (see `direct`).
 
     Raises:
-        ConfigurationError: `tracking=mlflow_server` without an address.
-        ServiceUnavailable: MLflow does not answer, or refuses; the message is that of `failure`.
+        ConfigurationError: `tracking=mlflow_server` is set without an address.
+        ServiceUnavailable: MLflow does not respond or rejects a request. The exception is an
+            instance of `failure`.
     """
     address = tracking_address(tracking, workspace)
     load_mlflow()
@@ -130,11 +136,11 @@ def mlflow_client(
             fcntl.flock(lock, fcntl.LOCK_EX)
             if address == tracking_address(TrackingConfig(), workspace):
                 provide_database(workspace)
-                with keeping_connections(address) as kept:
+                with keeping_connections(address) as pooled_address:
                     if n_runs < MANY_RUNS:
-                        yield MlflowClient(tracking_uri=kept)
+                        yield MlflowClient(tracking_uri=pooled_address)
                     else:
-                        with direct_client(kept, workspace / DATABASE) as client:
+                        with direct_client(pooled_address, workspace / DATABASE) as client:
                             yield client
             else:
                 yield MlflowClient(tracking_uri=address)
@@ -147,14 +153,14 @@ def mlflow_client(
 
 
 def _cause(error: str) -> str:
-    """Return why a request has failed. MLflow words most causes alike."""
-    found = (cause for pattern, cause in CAUSES.items() if re.search(pattern, error))
-    return next(found, error.strip().partition("\n")[0][:300])
+    """Return the reason why a request failed. MLflow's messages look alike for most causes."""
+    matching_causes = (cause for pattern, cause in CAUSES.items() if re.search(pattern, error))
+    return next(matching_causes, error.strip().partition("\n")[0][:300])
 
 
 @contextmanager
 def unless_forbidden() -> Iterator[None]:
-    """End a block early if the server refuses a request to this login. `EDIT` does not allow deleting."""
+    """Exit the block silently if the server denies permission. `EDIT` does not allow deleting."""
     from mlflow.exceptions import MlflowException
 
     try:
@@ -165,17 +171,21 @@ def unless_forbidden() -> Iterator[None]:
 
 
 def patiently(work: Callable[[], Result], note: Callable[[str], None]) -> Result:
-    """Do work that can be repeated. If the server limits our requests, go on with longer waits.
+    """Call `work`, and if the server rate-limits it, call it again with more retries.
+
+    Args:
+        work: A function that is safe to call twice.
+        note: Called with a message for the user before the second call.
 
     Raises:
-        ServiceUnavailable: as `mlflow_client`.
+        ServiceUnavailable: see `mlflow_client`.
     """
     try:
         return work()
     except ServiceUnavailable as error:
         if RATE_LIMIT not in str(error) or os.environ.get(RETRIES) != SETTINGS[RETRIES]:
             raise
-    note("MLflow limits our requests, so publishing waits for it, up to four minutes at a time")
+    note("MLflow limits our requests, so publishing retries, for up to four minutes per request")
     os.environ[RETRIES] = PATIENT_RETRIES
     try:
         return work()
@@ -187,10 +197,19 @@ def patiently(work: Callable[[], Result], note: Callable[[str], None]) -> Result
 def optional_files(
     client: MlflowClient, tracking: TrackingConfig, run_id: str, problems: list[str]
 ) -> Iterator[None]:
-    """Add a failed upload to `problems` if the server leaves file storage to its clients."""
+    """Record a failed file transfer in `problems`, if clients access the artifact store directly.
+
+    The exception is re-raised if the files are in the workspace or go through the server.
+
+    Args:
+        client: The MLflow client.
+        tracking: The tracking settings.
+        run_id: The ID of the MLflow run whose files the block accesses.
+        problems: The list to which a warning is appended.
+    """
     try:
         yield
-    except Exception as error:  # each storage library has its own
+    except Exception as error:  # each storage library has different exception classes
         if tracking.kind == "mlflow_local":
             raise
         if client.get_run(run_id).info.artifact_uri.startswith(("mlflow-artifacts:", "http")):
@@ -203,7 +222,14 @@ def optional_files(
 
 
 def search_runs(client: MlflowClient, experiment_id: str, tag: str, value: str) -> list[Run]:
-    """Return all active runs of an MLflow experiment that have a tag."""
+    """Return all active runs of an MLflow experiment in which `tag` equals `value`.
+
+    Args:
+        client: The MLflow client.
+        experiment_id: The ID of the MLflow experiment.
+        tag: The key of the tag.
+        value: The value that the tag must have.
+    """
     runs: list[Run] = []
     token = None
     while True:
@@ -214,9 +240,9 @@ def search_runs(client: MlflowClient, experiment_id: str, tag: str, value: str) 
 
 
 def has_server(address: str) -> bool:
-    """Return whether an address is that of a service, which decides where files go.
+    """Return whether a tracking URI refers to a server, which chooses where artifacts are saved.
 
-    >>> [has_server(each) for each in ("databricks", "arn:aws:sagemaker:x", "sqlite:///a.db", "runs")]
+    >>> [has_server(uri) for uri in ("databricks", "arn:aws:sagemaker:x", "sqlite:///a.db", "runs")]
     [True, True, False, False]
     """
     return (
@@ -225,16 +251,19 @@ def has_server(address: str) -> bool:
 
 
 def find_experiment(client: MlflowClient, title: str, workspace: Path) -> str:
-    """Return the id of the MLflow experiment with this title; create it if necessary."""
-    found = client.get_experiment_by_name(title)
-    if found is not None and found.lifecycle_stage == "active":
-        return str(found.experiment_id)
+    """Return the ID of the MLflow experiment with this title, creating it if necessary."""
+    existing = client.get_experiment_by_name(title)
+    if existing is not None and existing.lifecycle_stage == "active":
+        return str(existing.experiment_id)
     folder = workspace.absolute() / FILES / title.lstrip("/")
     files = None if has_server(client.tracking_uri) else folder.as_uri()
-    if found is not None:  # it holds on to its name, and restoring it revives every deleted run
-        client.restore_experiment(found.experiment_id)
-        client.rename_experiment(found.experiment_id, f"{title} (deleted, {found.experiment_id})")
-        client.delete_experiment(found.experiment_id)
-        files = found.artifact_location
-    tags = {"mlflow.experimentKind": "custom_model_development"}  # pages that list runs
+    # A deleted experiment keeps its name, and restoring it would bring back all its deleted runs.
+    if existing is not None:
+        client.restore_experiment(existing.experiment_id)
+        client.rename_experiment(
+            existing.experiment_id, f"{title} (deleted, {existing.experiment_id})"
+        )
+        client.delete_experiment(existing.experiment_id)
+        files = existing.artifact_location
+    tags = {"mlflow.experimentKind": "custom_model_development"}  # selects the UI that lists runs
     return str(client.create_experiment(title, artifact_location=files, tags=tags))

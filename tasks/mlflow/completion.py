@@ -1,9 +1,9 @@
-"""What marks a live run in MLflow, and how it becomes the run with the final results.
+"""Identify live runs in MLflow, and complete them with the final results.
 
-A *live* run shows progress while an experiment is simulated. It gets the final results in place, so
-that a link which somebody has copied meanwhile keeps working. That is not always possible, because
-MLflow can neither change a parameter nor delete a metric. `LiveRuns.completed_by` then asks for a
-new run, which replaces the live one.
+A *live* run shows progress while an experiment is simulated. It is updated in place with the final
+results, so that links copied in the meantime keep working. This is not always possible, because
+MLflow can neither change a parameter nor delete a metric. In that case, `LiveRuns.completed_by`
+requests a new run, which replaces the live run.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from mlflow.entities import Run
 
 KINDS = {"point": "live_point", "experiment": "live_experiment"}
-"""Kinds of their own keep live runs out of the searches that scripts make for results."""
+"""Live runs have separate kinds, so that scripts that search for results do not find them."""
 PLANNED, FINISHED, FAILED = (f"{LIVE}{name}" for name in ("planned", "finished", "failed"))
 MEAN = f"{LIVE}mean/"
 
@@ -38,13 +38,20 @@ def is_live(run: Run) -> bool:
 def live_tags(
     owner: Owner, content: Content, parent: str | None, more: Mapping[str, str]
 ) -> dict[str, str]:
-    """Return the tags of a run that has no results yet."""
+    """Return the tags of a live run.
+
+    Args:
+        owner: The experiment that the run belongs to.
+        content: The content that the run will show.
+        parent: The ID of the parent MLflow run, if any.
+        more: Additional tags.
+    """
     tags = {**owner.tags_of(content, parent), **more, CONTENT: "live", KIND: KINDS[content.kind]}
     return tags | record_of(tags, content.params, (), {})
 
 
 def counts(states: Counter[str]) -> dict[str, float]:
-    """Return the metrics that count runs, given how many are in each state."""
+    """Return the progress metrics, given the number of runs in each state."""
     return {
         FINISHED: states[State.FINISHED],
         FAILED: states[State.FAILED] + states[State.QUARANTINED],
@@ -53,10 +60,13 @@ def counts(states: Counter[str]) -> dict[str, float]:
 
 
 class LiveRuns:
-    """The live runs among those of an experiment."""
+    """The live MLflow runs of an experiment."""
 
     def __init__(self, runs: Iterable[Run] = ()) -> None:
-        """Sort the runs by subject. A subject has several if its parameters changed between commands."""
+        """Group the live runs by subject.
+
+        A subject has several live runs if its parameters changed between commands.
+        """
         self._by_subject: dict[str, list[Run]] = {}
         for run in filter(is_live, runs):
             self.add(run)
@@ -66,16 +76,18 @@ class LiveRuns:
         self._by_subject.setdefault(run.data.tags.get(SUBJECT, ""), []).append(run)
 
     def find(self, content: Content) -> Run | None:
-        """Return the live run that can show a content. MLflow cannot change a parameter."""
-        found = (
-            run for run in self._by_subject.get(content.subject, ()) if _opens_on(run, content)
+        """Return a live run that can take `content`, or None. MLflow cannot change a parameter."""
+        candidates = (
+            run
+            for run in self._by_subject.get(content.subject, ())
+            if _opens_on_result(run, content)
         )
-        return next((run for run in found if has_room_for(run, content.params)), None)
+        return next((run for run in candidates if has_room_for(run, content.params)), None)
 
     def completed_by(self, content: Content, new: NewRun) -> NewRun:
-        """Return what to write to a content's live run, or `new` itself if a new run is needed."""
+        """Adapt `new` to the live run of `content`. Return it unchanged if a new run is needed."""
         run = self.find(content)
-        metrics = [each for each in new.metrics if not _is_shown_live(each[0], run)]
+        metrics = [metric for metric in new.metrics if not _is_shown_live(metric[0], run)]
         if run is None or any(k.startswith(LIVE) or k in run.data.metrics for k, *_ in metrics):
             return new
         return new._replace(
@@ -87,25 +99,29 @@ class LiveRuns:
         )
 
 
-def _opens_on(run: Run, content: Content) -> bool:
-    """Return whether a comparison with this run would open on its result, if it has one.
+def _opens_on_result(run: Run, content: Content) -> bool:
+    """Return whether MLflow's comparison page would open on the run's `Result/` metric, if any.
 
-    It would open on a count if that was logged before any run had finished and named the results.
+    The page would open on a progress count instead if the count was logged first, before any
+    finished run had revealed the metric names.
     """
-    wanted, first = (next(iter(each), "") for each in (content.metrics, run.data.metrics))
+    wanted, first = (next(iter(metrics), "") for metrics in (content.metrics, run.data.metrics))
     return not wanted.startswith(RESULT) or first in ("", wanted)
 
 
 def _is_shown_live(key: str, run: Run | None) -> bool:
-    """Return whether a metric is the first result of a live point. Its curve ends at the final value."""
+    """Return whether `key` is a `Result/` metric that the live run already has.
+
+    `_last_values` ends the curve of such a metric at the final value.
+    """
     return run is not None and key.startswith(RESULT) and key in run.data.metrics
 
 
 def _last_values(run: Run, content: Content) -> list[tuple[str, float, int, int]]:
-    """Return the ends of the live curves.
+    """Return a final value for each live curve.
 
-    MLflow cannot delete a metric, and its tables show the last value. That must not be a mean over
-    only some of the runs, or over quarantined ones.
+    MLflow cannot delete a metric, and its tables show the last value. That value must not be a mean
+    that covers only some of the runs, or that includes quarantined runs.
     """
     final: Mapping[str, float] = {
         **counts(Counter(record.state for record in content.records)),

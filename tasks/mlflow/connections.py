@@ -1,7 +1,8 @@
-"""Keep the connections to MLflow's SQLite file open during a publication, and no longer.
+"""Keep the connections to MLflow's SQLite file open during a publication, and then close them.
 
-MLflow uses seven connections for each run, and opening one costs more than its statements. But one
-that outlives the publication would keep writing to a file that a user has deleted since.
+MLflow uses seven connections for each run, and opening a connection takes longer than executing its
+statements. But a connection that outlived the publication could keep writing to a file that the
+user has since deleted.
 """
 
 from __future__ import annotations
@@ -20,17 +21,17 @@ PLUGIN = "quorumlab"
 
 
 class KeepConnections(CreateEnginePlugin):
-    """SQLAlchemy's way to configure an engine that another library creates from an address."""
+    """A SQLAlchemy plugin that enables connection pooling in the engine that MLflow creates."""
 
     engines: ClassVar[WeakSet[Engine]] = WeakSet()
 
     def __init__(self, url: URL, kwargs: dict[str, Any]) -> None:
-        """Choose the pool."""
+        """Select a pool that keeps connections open."""
         super().__init__(url, kwargs)
         kwargs.update(poolclass=QueuePool, pool_pre_ping=False)
 
     def update_url(self, url: URL) -> URL:
-        """Return the address as it is: the plug-in has no options."""
+        """Return the URL unchanged, because the plugin has no options."""
         return url
 
     def engine_created(self, engine: Engine) -> None:
@@ -40,14 +41,17 @@ class KeepConnections(CreateEnginePlugin):
 
 
 def flush_at_checkpoints(connection: sqlite3.Connection, _: object) -> None:
-    """Do not wait for the disk at each commit. In WAL mode, that cannot damage the file."""
+    """Skip the disk sync at each commit in WAL mode, where doing so cannot corrupt the file."""
     if connection.execute("PRAGMA journal_mode").fetchone()[0] == "wal":  # not on a network drive
         connection.execute("PRAGMA synchronous=NORMAL")
 
 
 @contextmanager
 def keeping_connections(address: str) -> Iterator[str]:
-    """Yield the address to give MLflow for a file in WAL mode. The block's commits are durable."""
+    """Yield a tracking URI with which MLflow pools its connections to a SQLite file in WAL mode.
+
+    The commits made in the block are synced to disk when the block ends.
+    """
     plugins.register(PLUGIN, __name__, KeepConnections.__name__)
     try:
         yield f"{address}?plugin={PLUGIN}"
@@ -60,4 +64,4 @@ def keeping_connections(address: str) -> Iterator[str]:
 
 
 def _engines(address: str) -> list[Engine]:
-    return [each for each in KeepConnections.engines if each.url == make_url(address)]
+    return [engine for engine in KeepConnections.engines if engine.url == make_url(address)]

@@ -1,8 +1,9 @@
-"""What MLflow shows of an experiment: parameters, means, curves and origin of each of its runs.
+"""Build the content of an experiment's MLflow runs: parameters, means, curves and provenance.
 
-A `Content` describes one MLflow run, and nothing here talks to MLflow. Its `subject` says what the
-run is about, such as a certain point, and its `digest` is a hash of what the run shows. With these
-two, `runs` tells whether a published run is up to date, and which run replaces it if it is not.
+A `Content` describes one MLflow run. Nothing in this module calls MLflow. `Content.subject`
+identifies the thing that the run represents, such as a particular point, and `Content.digest` is a
+hash of the data that the run shows. `runs` uses these two values to decide whether a published run
+is up to date, and which run replaces it otherwise.
 """
 
 from __future__ import annotations
@@ -57,21 +58,21 @@ if TYPE_CHECKING:
     import pandas as pd
 
 MAX_POINTS = 1_000
-"""Points with a run of their own. All are in the experiment's tables."""
+"""Maximum number of points that get an MLflow run. The experiment's tables have all points."""
 MAX_REPLICATES = 100_000
-"""Replicates with a run of their own, if `tracking.replicates` asks for those."""
+"""Maximum number of replicates that get an MLflow run when `tracking.replicates` is set."""
 LINES_AT_ONCE = 2_000
 WHOLE = "experiment"
-"""The subject of the experiment's own run."""
+"""The subject of the MLflow run that represents the whole experiment."""
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 UNFINISHED = "This experiment has no result yet. The values of its points are not validated."
 
 
 @dataclass(frozen=True)
 class Content:
-    """Content of an MLflow run. Curves and texts are computed only if it has to be created.
+    """The content of an MLflow run. `curves` and `texts` are called only if the run is written.
 
-    It can be pickled, for the publisher.
+    Instances can be pickled, so that they can be sent to the publisher.
     """
 
     name: str
@@ -82,47 +83,50 @@ class Content:
     tags: Mapping[str, str]
     curves: Callable[[], list[Value]]
     texts: Callable[[], dict[str, str]] = dict
-    """Small files, by name."""
+    """Returns the contents of small text files, by file name."""
     folder: Path | None = None
     """A folder whose files are uploaded."""
     note: str = ""
     parent: str = ""
-    """The subject of the run that it is nested in."""
+    """The subject of the parent run."""
     lacks_runs: bool = False
-    """Whether it has replicates that have not ended, which `records` leaves out."""
+    """Whether some replicates have not ended. A point's `records` omit those replicates."""
     accepts_failures: bool = False
-    """Whether failed runs are a part of its result."""
+    """Whether failed runs count as part of a valid result."""
     began_ms: int | None = None
-    """Replaces the start of its first replicate, which may be reused from a much older experiment."""
+    """Overrides the start time of the first replicate, which may be from an older experiment."""
 
     @property
     def subject(self) -> str:
-        """What the run is about. It stays when replicates are added or labels change."""
+        """An identifier of the thing that the run represents.
+
+        It does not change when replicates are added or labels change.
+        """
         key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
         return f"{self.kind} {key}".strip()
 
     @cached_property
     def digest(self) -> str:
-        """Hash by which a published run is found again."""
+        """A hash of the content, used to find a published run that is up to date."""
         heads = ([r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records)
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
         return content_hash_in_parts([heads, for_json(shown)])
 
     @property
     def is_finished(self) -> bool:
-        """Whether all its replicates have a valid result, or need none."""
+        """Whether all replicates have ended, with a valid result unless failures are accepted."""
         if self.accepts_failures:
             return not self.lacks_runs
         return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
 
     @cached_property
     def start_ms(self) -> int:
-        """Its time in MLflow's column *Created*."""
+        """The start time, which MLflow shows in the column *Created*."""
         return self.began_ms or _start_ms(self.records)
 
     @property
     def end_ms(self) -> int:
-        """An end time with which MLflow's duration is the time that the replicates took together."""
+        """An end time chosen so that MLflow's duration is the total wall time of the replicates."""
         return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
 
 
@@ -138,7 +142,17 @@ def contents_of(
     *,
     replicates: bool,
 ) -> list[Content]:
-    """Return the points that have ended, their replicates if asked for, and the experiment."""
+    """Return the contents of an experiment's MLflow runs: points, replicates, then the whole.
+
+    Only points in which a run has ended are included.
+
+    Args:
+        outcome: The results and conclusion of the experiment.
+        experiment: The experiment's row in the ledger.
+        workspace: The workspace that holds the experiment's folder.
+        steps_of: Reads the steps of runs, for the curves.
+        replicates: Whether each replicate also gets an MLflow run.
+    """
     results = outcome.results
     folder = workspace.experiment(experiment.name)
     ended: dict[int, list[RunRecord]] = {}
@@ -148,65 +162,78 @@ def contents_of(
     incomplete = {r.point_index for r in results.records if r.state not in ENDED}
     settings = settings_of({index: records[0] for index, records in ended.items()})
     started = {STARTED: time.strftime("%b %d %Y %H:%M:%S", time.localtime(experiment.created_at))}
-    params = {index: each.params | started for index, each in settings.items()}
+    params = {index: point_settings.params | started for index, point_settings in settings.items()}
     shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
-    found = outcome.conclusion
+    conclusion = outcome.conclusion
     whole = partial(
         Content,
-        name=_name_of(experiment, list(params.values())[: None if found.is_sample else 1]),
+        name=_name_of(experiment, list(params.values())[: None if conclusion.is_sample else 1]),
         kind="experiment",
         records=results.records,
-        metrics=found.metrics,
+        metrics=conclusion.metrics,
         began_ms=round(1e3 * experiment.created_at),
-        curves=partial(_with_machine, _round_curves(outcome), folder),
+        curves=partial(_with_system_metrics, _round_curves(outcome), folder),
         folder=folder,
         lacks_runs=outcome.state != State.FINISHED,
-        accepts_failures=not found.is_sample,
+        accepts_failures=not conclusion.is_sample,
     )
-    if not found.is_sample:  # its points have no means
-        fitted = _fitted(results.records[0])
-        tags = settings[0].tags | _origin(experiment, source_of({}))
+    if not conclusion.is_sample:  # such an experiment has no means per point
+        fitted = _fitted_params(results.records[0])
+        tags = settings[0].tags | _source_tags(experiment, source_of({}))
         return [whole(params=params[0] | fitted, tags=tags)]
     keys = metric_keys(results)
     tables = _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
-    of_points = _Curves(steps_of, [records for _, records in shown], rows)
-    first = first_result(results.meanings.main(keys), results.records[0])
-    measured = found.outcomes or results
-    of_outcomes = _outcome_keys(measured)
+    point_curves = _Curves(steps_of, [records for _, records in shown], rows)
+    first_metric = first_result(results.meanings.main(keys), results.records[0])
+    measured = conclusion.outcomes or results
+    keys_by_outcome = _outcome_keys(measured)
     points = [
         Content(
             name=records[0].label,
             kind="point",
             records=records,
             params=params[index],
-            metrics=_outcomes_of(measured.points[index], of_outcomes)
-            | _with_result(flat_intervals(results.points[index], keys), keys.get(first or "")),
+            metrics=_outcomes_of(measured.points[index], keys_by_outcome)
+            | _with_result(
+                flat_intervals(results.points[index], keys), keys.get(first_metric or "")
+            ),
             tags=settings[index].tags
-            | _origin(experiment, source_of(experiment.points[index]["settings"])),
+            | _source_tags(experiment, source_of(experiment.points[index]["settings"])),
             parent=WHOLE,
-            curves=partial(of_points.values, number),
+            curves=partial(point_curves.values, number),
             texts=partial(tables.texts, records[0].label),
             lacks_runs=index in incomplete,
             note=with_error(own_parameters(params[index]), first_error(records)),
         )
         for number, (index, records) in enumerate(shown)
     ]
-    every = ((point, record) for point in points if replicates for record in point.records)
-    runs = list(islice(every, MAX_REPLICATES))
-    of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
-    nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
-    tags = _common(point.tags for point in points)
-    metrics = dict.fromkeys(of_outcomes.values(), math.nan)  # `names.py` says why
-    metrics |= _means_over(points, [RESULT + keys.get(first or "", "")]) | dict(found.metrics)
-    return [*points, *nested, whole(params=_common(params.values()), tags=tags, metrics=metrics)]
+    all_replicates = ((point, record) for point in points if replicates for record in point.records)
+    runs = list(islice(all_replicates, MAX_REPLICATES))
+    replicate_curves = _Curves(steps_of, [[record] for _, record in runs], rows)
+    nested = [
+        _replicate_content(*run, keys, partial(replicate_curves.values, n))
+        for n, run in enumerate(runs)
+    ]
+    tags = _common_items(point.tags for point in points)
+    metrics = dict.fromkeys(keys_by_outcome.values(), math.nan)  # see `names.py` for the reason
+    metrics |= _means_over(points, [RESULT + keys.get(first_metric or "", "")]) | dict(
+        conclusion.metrics
+    )
+    return [
+        *points,
+        *nested,
+        whole(params=_common_items(params.values()), tags=tags, metrics=metrics),
+    ]
 
 
 def _means_over(points: Sequence[Content], keys: Iterable[str]) -> dict[str, float]:
-    """Return the mean of some metrics over the points that have them."""
-    values = {key: [each.metrics[key] for each in points if key in each.metrics] for key in keys}
-    return {key: statistics.mean(own) for key, own in values.items() if own}
+    """Return the mean of each of the metrics `keys`, over the points that have the metric."""
+    values = {key: [point.metrics[key] for point in points if key in point.metrics] for key in keys}
+    return {
+        key: statistics.mean(point_values) for key, point_values in values.items() if point_values
+    }
 
 
 def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
@@ -214,57 +241,64 @@ def _outcome_keys(results: ExperimentResults) -> dict[str, str]:
     meanings = results.meanings
     if not meanings.outcomes:
         return {}
-    told = meanings.told(metric_names(results.records))
-    main = [name for name in told if not getattr(meanings.outcome(name), "is_minor", False)]
-    return outcome_keys(main or told)
+    answer_names = meanings.told(metric_names(results.records))
+    main = [name for name in answer_names if not getattr(meanings.outcome(name), "is_minor", False)]
+    return outcome_keys(main or answer_names)
 
 
-def _outcomes_of(point: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
-    means = {key: point[name].mean for name, key in keys.items()}
+def _outcomes_of(
+    point: Mapping[str, Interval], keys_by_outcome: Mapping[str, str]
+) -> dict[str, float]:
+    means = {key: point[name].mean for name, key in keys_by_outcome.items()}
     return {key: mean for key, mean in means.items() if mean is not None}
 
 
 def _with_result(metrics: dict[str, float], key: str | None) -> dict[str, float]:
-    """Return metrics that begin with the copy on which MLflow's comparison opens."""
+    """Prepend a `Result/` copy of the metric `key`, on which MLflow's comparison page opens."""
     return (
         {RESULT + key: metrics[key], **metrics} if key is not None and key in metrics else metrics
     )
 
 
 def _name_of(experiment: Experiment, params: Sequence[Mapping[str, str]]) -> str:
-    """Return the name of an experiment's run. A generated name gets the time, and what was swept."""
+    """Return the name of an experiment's MLflow run.
+
+    If the experiment's name was generated, the start time and the swept settings are prepended.
+    """
     title = experiment.config.get("experiment", {}).get("title", "")
     if not re.fullmatch(rf"{re.escape(title)}-[0-9a-f]{{8}}", experiment.name):
         return experiment.name
-    same = _common(params)
+    common_params = _common_items(params)
     swept = ", ".join(
         key.removeprefix(OWN)
         for key in params[0]
-        if key not in same and not HASH.fullmatch(params[0][key])
+        if key not in common_params and not HASH.fullmatch(params[0][key])
     )
     began = time.strftime("%b %d %H:%M", time.localtime(experiment.created_at))
     return " ".join(filter(None, [began, shortened(swept), f"({experiment.name})"]))
 
 
 def outline_of_point(first: RunRecord) -> Content:
-    """Return what is known of a point before it has results, given its first run."""
+    """Return the content of a point that has no results yet, given the point's first run."""
     params = settings_of({0: first})[0].params
     note = own_parameters(params)
     return Content(first.label, "point", [first], params, {}, {}, list, note=note, parent=WHOLE)
 
 
 def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:
-    """Return what is known of an experiment before it has results, given each point's first run."""
-    params = _common(each.params for each in settings_of(dict(enumerate(firsts))).values())
-    params |= {} if is_sample else _fitted(firsts[0])
+    """Return the content of an experiment that has no results yet, given each point's first run."""
+    params = _common_items(
+        settings.params for settings in settings_of(dict(enumerate(firsts))).values()
+    )
+    params |= {} if is_sample else _fitted_params(firsts[0])
     return Content(name, "experiment", firsts, params, {}, {}, list, note=UNFINISHED)
 
 
-def _fitted(record: RunRecord) -> dict[str, str]:
-    return dict.fromkeys(_drawn(record), "fitted")
+def _fitted_params(record: RunRecord) -> dict[str, str]:
+    return dict.fromkeys(_drawn_params(record), "fitted")
 
 
-def _with_machine(curves: list[Value], folder: Path) -> list[Value]:
+def _with_system_metrics(curves: list[Value], folder: Path) -> list[Value]:
     return [*curves, *system_metrics(folder)]
 
 
@@ -277,7 +311,7 @@ def _round_curves(outcome: Outcome) -> list[Value]:
     ]
 
 
-def _replicate(
+def _replicate_content(
     point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
 ) -> Content:
     results = record.metrics if record.state == State.FINISHED else {}
@@ -286,7 +320,12 @@ def _replicate(
         name=f"{point.name} / {record.replicate}",
         kind="replicate",
         records=[record],
-        params={**point.params, **_drawn(record), **seed, "replicate": str(record.replicate)},
+        params={
+            **point.params,
+            **_drawn_params(record),
+            **seed,
+            "replicate": str(record.replicate),
+        },
         metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
@@ -295,31 +334,34 @@ def _replicate(
     )
 
 
-def _drawn(record: RunRecord) -> dict[str, str]:
+def _drawn_params(record: RunRecord) -> dict[str, str]:
     drawn = record.drawn or {}
     return {key: str(drawn[name]) for name, key in mlflow_keys(drawn).items()}
 
 
-def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
-    return dict(set.intersection(*(set(each.items()) for each in mappings)))
+def _common_items(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    return dict(set.intersection(*(set(mapping.items()) for mapping in mappings)))
 
 
 def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
-    """Return a function from the settings of a point to its code. Most points share theirs."""
+    """Return a function that maps a point's settings to its source.
+
+    The function caches its results, because most points have the same source.
+    """
     provenance = Provenance.of(stored_model(experiment.config["model"]))
-    known: dict[str, Source] = {}
+    cached_sources: dict[str, Source] = {}
 
     def source_of(point: Mapping[str, Any]) -> Source:
         key = repr([point.get(name) for name in provenance.version_keys])
-        if key not in known:
-            known[key] = provenance.source_of(workspace, {**experiment.config, **point})
-        return known[key]
+        if key not in cached_sources:
+            cached_sources[key] = provenance.source_of(workspace, {**experiment.config, **point})
+        return cached_sources[key]
 
     return source_of
 
 
-def _origin(experiment: Experiment, source: Source) -> dict[str, str]:
-    """Return the tags that say which code a point ran with."""
+def _source_tags(experiment: Experiment, source: Source) -> dict[str, str]:
+    """Return the tags that identify the code that a point ran with."""
     tags = {
         "mlflow.source.type": "LOCAL",
         "mlflow.source.name": source.name,
@@ -333,12 +375,12 @@ def _origin(experiment: Experiment, source: Source) -> dict[str, str]:
 
 
 def metric_keys(results: ExperimentResults) -> dict[str, str]:
-    """Return MLflow's key of each metric, the main ones first."""
+    """Return the MLflow key of each metric, with the main metrics first."""
     return mlflow_keys([*results.main_metrics, *metric_names(results.records)], [*BOUNDS, *RANGES])
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
-    """Return means and interval bounds that are defined, in the order in which MLflow compares them.
+    """Return the means and interval bounds that are not None, in MLflow's comparison order.
 
     >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
     {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
@@ -353,7 +395,7 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
 
 @dataclass(frozen=True)
 class _Tables:
-    """The rows of runs.parquet by point, made when they are first needed."""
+    """The rows of runs.parquet, grouped by point and computed on first use."""
 
     records: Sequence[RunRecord]
 
@@ -377,7 +419,7 @@ class _Tables:
 
 @dataclass(frozen=True)
 class _Curves:
-    """The curves of groups of runs, all read when the first is needed."""
+    """The curves of groups of runs. All groups are read when the first curve is requested."""
 
     steps_of: StepsOf
     groups: Sequence[Sequence[RunRecord]]

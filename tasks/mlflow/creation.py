@@ -15,11 +15,11 @@ if TYPE_CHECKING:  # importing it takes seconds
 
 LACKS_FILES = "quorumlab.lacks_files"
 OWN_RUN = "&run_uuid=RUN"
-"""In a tag, this ends the address of a file of the same run, whose id is not known before."""
+"""Placeholder at the end of a link to one of the run's files, until the run's ID is known."""
 
 
 class NewRun(NamedTuple):
-    """All that is written to a run, except a folder of files."""
+    """All data to write to an MLflow run, except for a folder of files."""
 
     group: str
     name: str
@@ -32,20 +32,28 @@ class NewRun(NamedTuple):
     end_ms: int
     is_finished: bool
     existing: RunInfo | None = None
-    """A live run to write it to."""
+    """An existing live run to write to, instead of creating a run."""
 
 
 def create_run(client: MlflowClient, new: NewRun, upload: Callable[[RunInfo], bool]) -> str:
-    """Create a run and return its id. `upload` adds its files, and says whether it could."""
+    """Create an MLflow run, or complete a live run, and return its ID.
+
+    Args:
+        client: The MLflow client.
+        new: The data to write.
+        upload: Uploads the run's files, and returns whether it succeeded.
+    """
     from mlflow.entities import Metric, Param, RunTag
 
     if (info := new.existing) is None:
         info = client.create_run(new.group, new.start_ms, tags=new.tags, run_name=new.name).info
-    else:  # first, so that a run with a part of its results is never taken for a live one
+    else:
+        # Set the tags first, so that a run with partial results is never mistaken for a live run.
         client.log_batch(info.run_id, tags=[RunTag(*tag) for tag in new.tags.items()])
     fault_point("publish.created")
     run = str(info.run_id)
-    has_files = upload(info)  # now, because MLflow reads all values of a run to find its folder
+    # Upload before logging, because MLflow reads all values of a run to find its folder.
+    has_files = upload(info)
     metrics = [Metric(*value) for value in new.metrics]
     links = [
         RunTag(k, v.replace(OWN_RUN, f"&run_uuid={run}"))
@@ -61,13 +69,17 @@ def create_run(client: MlflowClient, new: NewRun, upload: Callable[[RunInfo], bo
 
 
 def end_run(client: MlflowClient, run: Run) -> None:
-    """End a run that nothing writes to any more, if it is still RUNNING."""
+    """Set a run's status to KILLED if it is still RUNNING. Use only when nothing writes to it."""
     if run.info.status == "RUNNING":
         client.set_terminated(run.info.run_id, "KILLED", None)
 
 
 def add_texts(client: MlflowClient, texts: Mapping[str, str], run: RunInfo) -> None:
-    """Add small files to a run. MLflow would first read all the run's values, to find its folder."""
+    """Add small text files to a run.
+
+    Local files are written directly, because MLflow would first read all the run's values to find
+    its folder.
+    """
     folder = local_folder(run)
     for name, text in texts.items():
         if folder is None:
@@ -78,6 +90,6 @@ def add_texts(client: MlflowClient, texts: Mapping[str, str], run: RunInfo) -> N
 
 
 def local_folder(run: RunInfo) -> Path | None:
-    """Return the folder of a run's files, if its address is that of a file on this machine."""
+    """Return the folder of a run's artifacts, or None if they are not stored on this machine."""
     address = run.artifact_uri
     return Path(unquote(urlsplit(address).path)) if address.startswith("file:///") else None

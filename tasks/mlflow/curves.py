@@ -1,4 +1,4 @@
-"""The curves that MLflow shows: of the steps of runs, and of the machine."""
+"""Compute the curves for MLflow: the step series of runs, and the machine's resource usage."""
 
 from __future__ import annotations
 
@@ -20,19 +20,20 @@ from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.monitoring.sampling import read_resources
 
 MAX_ROWS = 100
-"""The most values of a curve. A longer curve gets the means of spans of steps."""
+"""Maximum number of values in a curve. Longer curves are averaged over spans of steps."""
 FEW_POINTS = 10
+"""Maximum number of points for which curves get `MAX_ROWS` values."""
 FEWER_ROWS = 33
-"""With more points than this, curves get so many values, since writing them takes most of the time."""
+"""Replaces `MAX_ROWS` above `FEW_POINTS` points, because curves dominate the time to publish."""
 SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
-"""Endings of the keys of an interval's bounds."""
+"""Key suffixes for the bounds of an interval, with the corresponding `Interval` attributes."""
 Value = tuple[str, float, int, int]
 """Metric, value, milliseconds since 1970, step."""
 
 
 class Thinned(NamedTuple):
-    """Curves with a few values each, the last one first."""
+    """Downsampled curves, with the last step first."""
 
     keys: Sequence[str]
     steps: NDArray[np.intp]
@@ -52,7 +53,13 @@ class Thinned(NamedTuple):
 def mean_curves(
     steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], rows: int = MAX_ROWS
 ) -> dict[int, Thinned]:
-    """Return mean and t interval of the main series over each group of runs, by its index."""
+    """Return the mean and t interval of the main series for each group of runs, by group index.
+
+    Args:
+        steps_of: Reads the steps of runs.
+        groups: The runs to average, one sequence per group.
+        rows: The maximum number of values in a curve.
+    """
     from quorumlab.sim_core.analysis.curves import short_curves, sum_groups  # imports pandas
 
     meanings = meanings_of(record for group in groups for record in group)
@@ -60,16 +67,16 @@ def mean_curves(
 
     def charts() -> Iterator[tuple[str, dict[int, RunningSums]]]:
         for index, sums in sum_groups(steps_of, groups, meanings.main):
-            every = mlflow_keys(sums.names, list(BOUNDS))
+            all_keys = mlflow_keys(sums.names, list(BOUNDS))
             keys[index] = {
-                name: every[name] for name in meanings.main(every) if name in sums.series
+                name: all_keys[name] for name in meanings.main(all_keys) if name in sums.series
             }
             yield from ((name, {index: sums.series[name]}) for name in keys[index])
 
     curves = short_curves(steps_of, groups, charts(), rows)
     return {
-        index: _with_bounds({key: curves[name, index] for name, key in own.items()})
-        for index, own in keys.items()
+        index: _with_bounds({key: curves[name, index] for name, key in group_keys.items()})
+        for index, group_keys in keys.items()
     }
 
 
@@ -78,16 +85,20 @@ def _with_bounds(curves: Mapping[str, Curve]) -> Thinned:
 
     steps = np.unique(np.concatenate([curve.steps for curve in curves.values()]))
     table = np.full((len(curves), 3, len(steps)), np.nan)
-    for rows, c in zip(table, curves.values(), strict=True):
+    for rows, series in zip(table, curves.values(), strict=True):
         with np.errstate(over="ignore", invalid="ignore", divide="ignore"):  # these become gaps
-            half = c.sd / np.sqrt(c.n) * stdtrit(c.n - 1, (1 + CONFIDENCE) / 2)
-            rows[:, np.searchsorted(steps, c.steps)] = c.mean, c.mean - half, c.mean + half
+            half_width = series.sd / np.sqrt(series.n) * stdtrit(series.n - 1, (1 + CONFIDENCE) / 2)
+            rows[:, np.searchsorted(steps, series.steps)] = (
+                series.mean,
+                series.mean - half_width,
+                series.mean + half_width,
+            )
     keys = [f"steps/{key}{ending}" for key in curves for ending in ("", *BOUNDS)]
     return Thinned(keys, steps[::-1], np.concatenate(table)[:, ::-1])
 
 
 def system_metrics(folder: Path) -> list[Value]:
-    """Return what the machine and the processes of an experiment did, as far as it is kept."""
+    """Return the stored resource samples of an experiment's machine and processes as metrics."""
     samples = read_resources(folder)
     if samples.empty:
         return []

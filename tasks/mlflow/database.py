@@ -1,4 +1,4 @@
-"""MLflow's database in a workspace: create it, upgrade it, and let it follow a moved workspace."""
+"""Create and upgrade a workspace's MLflow database, and update its paths after a move."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from quorumlab.sim_core.system.folders.host_lock import mark_of_other_host
 DATABASE = "mlflow.db"
 FILES = "mlartifacts"
 TEMPLATE = Path(sys.prefix) / DATABASE
-"""Empty database that `make` lets MLflow create, since its migrations take 3 s."""
+"""An empty database that `make` creates in advance, because MLflow's migrations take 3 s."""
 UNFINISHED = "mlflow.new.db"
-"""MLflow migrates this file instead, because a kill during its migrations damages a database."""
+"""Temporary file for migrations, because a kill during a migration corrupts the database."""
 LOCATIONS = (
     ("experiments", "artifact_location"),
     ("runs", "artifact_uri"),
@@ -30,14 +30,14 @@ LOCATIONS = (
     ("model_versions", "source"),
     ("model_versions", "storage_location"),
 )
-"""Tables and columns with absolute paths. MLflow has no interface that changes them."""
+"""Tables and columns that hold absolute paths. MLflow has no API to change them."""
 
 
 def provide_database(workspace: Path) -> None:
     """Make the workspace's database ready for the installed MLflow.
 
     Raises:
-        ServiceUnavailable: a newer MLflow wrote it, or it cannot be upgraded.
+        ServiceUnavailable: a newer MLflow wrote the database, or it cannot be upgraded.
     """
     if mark_of_other_host(workspace):
         raise ServiceUnavailable(f"another host is using the SQLite files in {workspace}")
@@ -45,9 +45,9 @@ def provide_database(workspace: Path) -> None:
     if not path.exists():
         _create(path)
     with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
-        choose_journal(database, path.parent, 5.0)  # pages can be read during publication
+        choose_journal(database, path.parent, 5.0)  # so that the UI can read during a publication
         wanted = _stamp(database)
-    if not any(_stored_stamp(each) == wanted for each in (path, TEMPLATE) if each.exists()):
+    if not any(_stored_stamp(file) == wanted for file in (path, TEMPLATE) if file.exists()):
         _upgrade(path)
     _follow_move(path)
 
@@ -55,23 +55,23 @@ def provide_database(workspace: Path) -> None:
 def _create(path: Path) -> None:
     from mlflow import MlflowClient
 
-    new = _unfinished(path)
+    new = _prepare_temporary_path(path)
     if (template := TEMPLATE if TEMPLATE.exists() else kept_template("mlflow")).exists():
         shutil.copyfile(template, new)
     else:
         MlflowClient(tracking_uri=f"sqlite:///{new}")
-        _mark_as_known(new)
+        _mark_as_up_to_date(new)
         keep_as_template(new, "mlflow", ["runs"])
     new.rename(path)
 
 
 def _revision(database: sqlite3.Connection) -> str:
-    """Return the version of a database's schema, which Alembic records for every program."""
+    """Return the version of a database's schema, as recorded by Alembic."""
     return str(database.execute("SELECT max(version_num) FROM alembic_version").fetchone()[0])
 
 
 def _stamp(database: sqlite3.Connection) -> int:
-    """Return the number that says: the installed MLflow has found this schema up to date."""
+    """Return a number that marks this schema as up to date for the installed MLflow version."""
     return int(content_hash([version("mlflow"), _revision(database)])[:7], 16)
 
 
@@ -80,53 +80,53 @@ def _stored_stamp(path: Path) -> int:
         return int(database.execute("PRAGMA user_version").fetchone()[0])
 
 
-def _mark_as_known(path: Path) -> None:
+def _mark_as_up_to_date(path: Path) -> None:
     with closing(sqlite3.connect(path)) as database:
         database.execute(f"PRAGMA user_version={_stamp(database):d}")
 
 
-def _unusable(path: Path, reason: str) -> ServiceUnavailable:
+def _unusable_error(path: Path, reason: str) -> ServiceUnavailable:
     return ServiceUnavailable(
         f"MLflow {version('mlflow')} cannot use {path}: {reason}. Nothing is lost. Install the "
         "MLflow that wrote it, then run quorumlab publish"
     )
 
 
-def _unfinished(path: Path) -> Path:
-    for left in path.parent.glob(f"{UNFINISHED}*"):
-        left.unlink()
+def _prepare_temporary_path(path: Path) -> Path:
+    for leftover in path.parent.glob(f"{UNFINISHED}*"):
+        leftover.unlink()
     return path.with_name(UNFINISHED)
 
 
 def _upgrade(path: Path) -> None:
-    """Let MLflow upgrade a copy. If that changes the schema, keep the old file and take the copy.
+    """Upgrade a copy of the database. If the schema changes, back up the original and replace it.
 
-    MLflow has no public way to ask whether a database is up to date, and opening an old one may migrate
-    it in place.
+    MLflow has no public API to check whether a database is up to date, and opening an old database
+    may migrate it in place.
     """
-    new = _unfinished(path)
+    new = _prepare_temporary_path(path)
     copy_database(path, new)
     command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", f"sqlite:///{new}"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
-    if done.returncode:
+    process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
+    if process.returncode:
         new.unlink()
-        reason = done.stderr.strip().rpartition("\n")[2]
+        reason = process.stderr.strip().rpartition("\n")[2]
         is_newer = "Can't locate revision" in reason
-        raise _unusable(path, "a newer MLflow wrote it" if is_newer else reason)
+        raise _unusable_error(path, "a newer MLflow wrote it" if is_newer else reason)
     with closing(sqlite3.connect(new)) as upgraded, closing(sqlite3.connect(path)) as database:
         if _revision(upgraded) != _revision(database):
             copy_database(path, path.with_name(f"mlflow.before-{version('mlflow')}.db"))
-            upgraded.backup(database)  # one transaction, also while a server has the file open
+            upgraded.backup(database)  # one transaction, even while a server has the file open
     new.unlink()
-    _mark_as_known(path)
+    _mark_as_up_to_date(path)
 
 
 def _follow_move(path: Path) -> None:
-    """Point the locations of files at this workspace, if it was moved or copied."""
+    """Update the artifact locations to this workspace, if it was moved or copied."""
     files = path.with_name(FILES)
-    local = "SELECT name, artifact_location FROM experiments WHERE artifact_location LIKE 'file:%'"
+    query = "SELECT name, artifact_location FROM experiments WHERE artifact_location LIKE 'file:%'"
     with closing(sqlite3.connect(path)) as database, database:
-        for name, old in database.execute(local).fetchall():
+        for name, old in database.execute(query).fetchall():
             parent, _, folder = unquote(old).rpartition("/")
             is_ours = parent.endswith(f"/{FILES}") and (folder == name or (files / folder).is_dir())
             new = (files / folder).as_uri()

@@ -1,4 +1,4 @@
-"""The descriptions of MLflow runs, in Markdown: the answer, the parameters, or why a run has failed."""
+"""Markdown descriptions of MLflow runs: the answer, the parameters, or the reason for a failure."""
 
 from __future__ import annotations
 
@@ -18,31 +18,42 @@ from quorumlab.tasks.report.markdown import findings_in_markdown
 MAX_FRAMES = 3
 MAX_LINE = 300
 MAX_NOTE = 3_000
-"""Characters of a description, which leaves room for a link to the points, and for users."""
+"""Maximum length of a description. It leaves room for a link to the points and for users' notes."""
 
 
 def own_parameters(params: Mapping[str, str]) -> str:
-    """Return a description with the user's parameters. MLflow's own list is in alphabetical order."""
-    own = (
+    """Return a description that lists the model's parameters.
+
+    MLflow's list of parameters is alphabetical, and mixes them with all other settings.
+    """
+    assignments = (
         f"{key.removeprefix(OWN)} = {value}" for key, value in params.items() if key.startswith(OWN)
     )
-    return shortened(for_markdown(", ".join(own)), MAX_NOTE)
+    return shortened(for_markdown(", ".join(assignments)), MAX_NOTE)
 
 
 def error_of_run(run_key: str, label: str, state: str, error: str) -> str:
-    """Say in Markdown why a run has no result, with the innermost lines of the model."""
+    """Return Markdown that explains why a run has no result.
+
+    Args:
+        run_key: The key of the run.
+        label: The label of the run's point.
+        state: The state of the run.
+        error: The error message, followed by one line for each stack frame of the model. Only the
+            innermost frames are shown.
+    """
     first, *frames = error.split("\n")
     lines = [first, *frames[-MAX_FRAMES:], f"run {run_key[:12]} ({label}): {state}"]
     return "\n\n".join(for_markdown(shortened(without_logins(x.strip()), MAX_LINE)) for x in lines)
 
 
 def first_error(records: Sequence[RunRecord]) -> str:
-    """Return `error_of_run` for the first of these runs that has an error, or an empty text."""
+    """Return `error_of_run` for the first run that has an error, or an empty string."""
     return next((error_of_run(r.run_id, r.label, r.state, r.error) for r in records if r.error), "")
 
 
 def with_error(note: str, error: str) -> str:
-    """Return a description that begins with an error, if there is one. MLflow shows only its start."""
+    """Prepend an error, if any, to a description. MLflow shows only the start of a description."""
     return f"{error}\n\n{note}".strip()[:MAX_NOTE] if error else note
 
 
@@ -53,7 +64,7 @@ def _within_limit(note: str) -> str:
 
 
 def describe_experiment(outcome: Outcome) -> str:
-    """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
+    """Return the Markdown description of the experiment's run: the answer and the run counts."""
     counts = outcome.counts
     validation = outcome.validation
     comparison = outcome.comparison

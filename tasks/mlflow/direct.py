@@ -1,19 +1,21 @@
-"""Write many runs straight into the tables of the workspace's own `mlflow.db`.
+"""Write many runs directly into the tables of the workspace's `mlflow.db`.
 
-MLflow's client needs about 45 ms for a point: seven transactions, each of which builds an object for every
-row. For the 1,000 points of a phase diagram, that is half as long as their simulation. The same rows take
-2 ms as plain SQL.
+MLflow's client needs about 45 ms per point: seven transactions, each of which builds an object for
+every row. For the 1,000 points of a phase diagram, that is half as long as simulating them. The
+same rows take 2 ms with plain SQL.
 
-MLflow has no public way to write in bulk, so `DirectClient` replaces three methods. It repeats only what
-MLflow itself has just done, and leaves everything else to MLflow:
+MLflow has no public API for bulk writes, so `DirectClient` overrides three methods. It only repeats
+operations that MLflow has just performed, and delegates everything else to MLflow:
 
-- The first run of a group is created by MLflow, and later runs follow its row.
-- A name of a metric, a parameter or a tag is written directly once MLflow has accepted it.
-- Long strings, infinite values, changed parameters and runs that are not active go to MLflow.
-- If the five tables have other columns than `COLUMNS`, as after an upgrade, all goes to MLflow.
+- MLflow creates the first run of a group, and its row is the template for later runs.
+- A metric, parameter or tag is written directly only after MLflow has accepted its name once.
+- MLflow handles long strings, infinite values, changed parameters and inactive runs.
+- If the columns of the five tables differ from `COLUMNS`, as they may after an upgrade, MLflow
+  handles everything.
 
-For example, MLflow writes the first of 1,000 points, and this module the other 999. A test compares the
-rows of both ways. Import this module late, since it imports MLflow.
+For example, MLflow writes the first of 1,000 points, and this module writes the other 999. A test
+compares the rows that the two methods produce. Import this module lazily, because it imports
+MLflow.
 """
 
 from __future__ import annotations
@@ -41,7 +43,7 @@ COLUMNS = {
     "tags": "key value run_uuid",
 }
 MAX_LENGTH = 5_000
-"""MLflow shortens or refuses strings from a somewhat greater length on."""
+"""Longest string that is written directly. MLflow truncates or rejects somewhat longer strings."""
 WAIT_SECONDS = 20.0
 RUN_NAME = "mlflow.runName"
 USER = "mlflow.user"
@@ -74,14 +76,18 @@ END_RUN = (
 
 @contextmanager
 def direct_client(address: str, path: Path) -> Iterator[MlflowClient]:
-    """Yield a client for the database at `path`, which MLflow knows by `address`."""
+    """Yield a client for the database at `path`, whose tracking URI is `address`."""
     with closing(sqlite3.connect(path, timeout=WAIT_SECONDS)) as database:
         flush_at_checkpoints(database, None)
-        is_known = all(
+        has_known_schema = all(
             {row[1] for row in database.execute(f"PRAGMA table_info({table})")} == {*names.split()}
             for table, names in COLUMNS.items()
         )
-        yield DirectClient(address, database) if is_known else MlflowClient(tracking_uri=address)
+        yield (
+            DirectClient(address, database)
+            if has_known_schema
+            else MlflowClient(tracking_uri=address)
+        )
 
 
 class DirectClient(MlflowClient):
@@ -92,7 +98,7 @@ class DirectClient(MlflowClient):
         self._database = database
         self._first_runs: dict[str, RunInfo] = {}
         self._accepted: set[tuple[type, str]] = set()
-        """The kinds and names of what MLflow has written."""
+        """The type and key of each metric, parameter and tag that MLflow has accepted."""
 
     def create_run(
         self,
@@ -102,18 +108,18 @@ class DirectClient(MlflowClient):
         run_name: str | None = None,
     ) -> Run:
         """Create a run, as `MlflowClient` does."""
-        named = {RUN_NAME: run_name} | (tags or {})
-        entries = [RunTag(key, value) for key, value in named.items()]
-        first = self._first_runs.get(experiment_id)
-        if first is not None and named[RUN_NAME] == run_name and self._are_plain(entries):
+        all_tags = {RUN_NAME: run_name} | (tags or {})
+        entries = [RunTag(key, value) for key, value in all_tags.items()]
+        first_run = self._first_runs.get(experiment_id)
+        if first_run is not None and all_tags[RUN_NAME] == run_name and self._are_plain(entries):
             run_id = uuid.uuid4().hex
-            user = named.get(USER, "unknown")
+            user = all_tags.get(USER, "unknown")
             start = start_time or round(1e3 * time.time())
-            files = first.artifact_uri.replace(first.run_id, run_id)
+            files = first_run.artifact_uri.replace(first_run.run_id, run_id)
             with self._database as database:
-                row = (run_id, run_name, user, start, files, first.run_id)
+                row = (run_id, run_name, user, start, files, first_run.run_id)
                 if database.execute(NEW_RUN, row).rowcount:
-                    database.executemany(SET_TAG, [(*each, run_id) for each in named.items()])
+                    database.executemany(SET_TAG, [(*tag, run_id) for tag in all_tags.items()])
                     state = ("RUNNING", start, None, "active", files, run_name)
                     info = RunInfo(run_id, experiment_id, user, *state)
                     return Run(info, RunData(metrics=[], params=[], tags=entries))
@@ -132,16 +138,16 @@ class DirectClient(MlflowClient):
     ) -> Any:
         """Add values to a run, as `MlflowClient` does."""
         entries: list[Metric | Param | RunTag] = [*metrics, *params, *tags]
-        if not (self._are_plain(entries) and self._has_room(run_id, params, tags)):
+        if not (self._are_plain(entries) and self._can_write(run_id, params, tags)):
             super().log_batch(run_id, metrics, params, tags, synchronous)
             self._accept(entries)
             return
-        values = [(each.key, *_stored(each), run_id) for each in metrics]
+        values = [(entry.key, *_to_columns(entry), run_id) for entry in metrics]
         with self._database as database:
-            database.executemany(ADD_PARAM, [(each.key, each.value, run_id) for each in params])
+            database.executemany(ADD_PARAM, [(entry.key, entry.value, run_id) for entry in params])
             database.executemany(ADD_METRIC, values)
             database.executemany(KEEP_LATEST, values)
-            database.executemany(SET_TAG, [(each.key, each.value, run_id) for each in tags])
+            database.executemany(SET_TAG, [(entry.key, entry.value, run_id) for entry in tags])
 
     def set_terminated(
         self, run_id: str, status: str | None = None, end_time: int | None = None
@@ -150,35 +156,35 @@ class DirectClient(MlflowClient):
         row = (status or "FINISHED", end_time or round(1e3 * time.time()), run_id)
         with self._database as database:
             has_ended = database.execute(END_RUN, row).rowcount
-        if not has_ended:  # MLflow says why
+        if not has_ended:  # let MLflow raise the appropriate error
             super().set_terminated(run_id, status, end_time)
 
     def _accept(self, entries: Sequence[Metric | Param | RunTag]) -> None:
-        self._accepted.update((type(each), each.key) for each in entries)
+        self._accepted.update((type(entry), entry.key) for entry in entries)
 
     def _are_plain(self, entries: Sequence[Metric | Param | RunTag]) -> bool:
         return all(
-            (type(each), each.key) in self._accepted
+            (type(entry), entry.key) in self._accepted
             and (
-                not math.isinf(each.value)
-                if isinstance(each, Metric)
-                else isinstance(each.value, str) and len(each.value) <= MAX_LENGTH
+                not math.isinf(entry.value)
+                if isinstance(entry, Metric)
+                else isinstance(entry.value, str) and len(entry.value) <= MAX_LENGTH
             )
-            for each in entries
+            for entry in entries
         )
 
-    def _has_room(self, run_id: str, params: Sequence[Param], tags: Sequence[RunTag]) -> bool:
-        """Return whether a run is active, and keeps its name and the parameters that it has."""
+    def _can_write(self, run_id: str, params: Sequence[Param], tags: Sequence[RunTag]) -> bool:
+        """Return whether a run is active and the batch changes neither its name nor a parameter."""
         query = "SELECT name FROM runs WHERE run_uuid = ? AND lifecycle_stage = 'active'"
-        found = self._database.execute(query, [run_id]).fetchall()
-        if not found or any(each.key == RUN_NAME and each.value != found[0][0] for each in tags):
+        rows = self._database.execute(query, [run_id]).fetchall()
+        if not rows or any(entry.key == RUN_NAME and entry.value != rows[0][0] for entry in tags):
             return False
         query = "SELECT key, value FROM params WHERE run_uuid = ?"
         stored = dict(self._database.execute(query, [run_id]).fetchall())
-        return all(stored.get(each.key, each.value) == each.value for each in params)
+        return all(stored.get(entry.key, entry.value) == entry.value for entry in params)
 
 
-def _stored(metric: Metric) -> tuple[float, int, int, bool]:
-    """Return the value, the time, the step and the mark of a NaN, which MLflow stores as 0."""
+def _to_columns(metric: Metric) -> tuple[float, int, int, bool]:
+    """Return a metric's value, timestamp, step and NaN flag. MLflow stores NaN as 0."""
     is_nan = math.isnan(metric.value)
     return 0.0 if is_nan else float(metric.value), int(metric.timestamp), int(metric.step), is_nan

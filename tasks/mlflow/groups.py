@@ -1,6 +1,6 @@
-"""Where an experiment is in MLflow. We say *group* for what MLflow calls an experiment.
+"""Locate an experiment in MLflow. We use the term *group* for an MLflow experiment.
 
-The built-in model's runs without a study are in the group `experiment`. That name stays as released,
+Runs of the built-in model without a study are in the group `experiment`. This name must not change,
 because users' scripts search by it.
 """
 
@@ -34,20 +34,22 @@ if TYPE_CHECKING:
     from mlflow import MlflowClient
 
 SUPERSEDED = "superseded"
-"""The kind of a run that is out of date, and stays for what a user added to it."""
+"""The kind of an outdated run that is kept because a user added data to it."""
 UNTITLED = "experiment"
 """The group of the built-in model, and in quorumlab 0.1 of all experiments without a study."""
 ONLY_TRAINING = "workflowType=machine_learning"
-"""Without it MLflow's menu is the one for language models."""
+"""URL parameter without which MLflow shows the menu for language models."""
 MAX_COMPARED = 30
-"""Points that a link shows side by side."""
+"""Maximum number of points in a link to the comparison page."""
 
 
 def expect_callers_place(tracking: TrackingConfig, workspace: Path) -> None:
-    """Check the run or experiment that the caller has chosen. If MLflow is away, publishing says so.
+    """Check the MLflow run or experiment that the calling program has selected.
+
+    If MLflow is unreachable, the check is skipped, and publishing reports the problem later.
 
     Raises:
-        ConfigurationError: it does not exist, or is deleted.
+        ConfigurationError: the run or experiment does not exist, or the experiment is deleted.
     """
     caller = tracking.caller or CallersPlace()
     if caller == CallersPlace():
@@ -56,9 +58,11 @@ def expect_callers_place(tracking: TrackingConfig, workspace: Path) -> None:
         from mlflow.exceptions import MlflowException
 
         try:
-            number = _callers_id(client, tracking)
+            group_id = _callers_id(client, tracking)
             name = caller.experiment_name
-            found = client.get_experiment(number) if number else client.get_experiment_by_name(name)
+            group = (
+                client.get_experiment(group_id) if group_id else client.get_experiment_by_name(name)
+            )
         except MlflowException as error:
             if error.error_code not in ("RESOURCE_DOES_NOT_EXIST", "INVALID_PARAMETER_VALUE"):
                 raise
@@ -66,59 +70,62 @@ def expect_callers_place(tracking: TrackingConfig, workspace: Path) -> None:
                 f"tracking=mlflow_caller: {shortened(error.message, 200)}",
                 advice="Correct MLFLOW_RUN_ID or MLFLOW_EXPERIMENT_ID, or remove it",
             ) from error
-        if found is not None and found.lifecycle_stage != "active":
+        if group is not None and group.lifecycle_stage != "active":
             raise ConfigurationError(
-                f"tracking=mlflow_caller: MLflow's experiment {shown(found.name)} is deleted",
+                f"tracking=mlflow_caller: MLflow's experiment {shown(group.name)} is deleted",
                 advice="Restore it with `mlflow experiments restore`, or choose another",
             )
 
 
 def provide_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str:
-    """Return the id of the group that gets an experiment's runs. Create it if necessary."""
-    if (number := _callers_id(client, tracking)) is not None:
-        return number
-    return find_experiment(client, _name_in(client, tracking, owner), owner.workspace)
+    """Return the ID of the group for an experiment's runs, creating the group if necessary."""
+    if (group_id := _callers_id(client, tracking)) is not None:
+        return group_id
+    return find_experiment(client, _resolve_group_name(client, tracking, owner), owner.workspace)
 
 
 def existing_group(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str | None:
-    """Return the id of the group that has an experiment's runs, unless it is gone."""
-    found = client.get_experiment_by_name(_name_in(client, tracking, owner))
-    if (number := _callers_id(client, tracking)) is not None:
-        found = client.get_experiment(number)
-    return str(found.experiment_id) if found and found.lifecycle_stage == "active" else None
+    """Return the ID of the group for an experiment's runs, or None if it is missing or deleted."""
+    group = client.get_experiment_by_name(_resolve_group_name(client, tracking, owner))
+    if (group_id := _callers_id(client, tracking)) is not None:
+        group = client.get_experiment(group_id)
+    return str(group.experiment_id) if group and group.lifecycle_stage == "active" else None
 
 
 def _callers_id(client: MlflowClient, tracking: TrackingConfig) -> str | None:
-    """Return the group of the caller's run, or else the one that the caller has chosen by its id."""
+    """Return the ID of the group of the caller's run, or else the group ID that the caller set."""
     caller = tracking.caller or CallersPlace()
     if caller.run_id:
         return str(client.get_run(caller.run_id).info.experiment_id)
     return caller.experiment_id or None
 
 
-def _name_in(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str:
+def _resolve_group_name(client: MlflowClient, tracking: TrackingConfig, owner: Owner) -> str:
     caller = tracking.caller or CallersPlace()
     return caller.experiment_name or group_of(client, owner.experiment, owner)
 
 
 def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None = None) -> str:
-    """Return the name of an experiment's group: where it is already, else its study or model.
+    """Return the name of an experiment's group.
 
-    With an `owner`, runs that others have published under the same name do not count.
+    This is the group in which an earlier release published the experiment, if any. Otherwise the
+    group is named after the study or the model.
+
+    If `owner` is given, runs that other workspaces published under the same name are ignored.
     """
-    title, *others = group_names(experiment)
-    for other in others:
-        found = client.get_experiment_by_name(other)
+    title, *legacy_names = group_names(experiment)
+    for legacy_name in legacy_names:
+        group = client.get_experiment_by_name(legacy_name)
         runs = (
-            search_runs(client, found.experiment_id, EXPERIMENT, experiment.name) if found else []
+            search_runs(client, group.experiment_id, EXPERIMENT, experiment.name) if group else []
         )
         if runs and (owner is None or owner.select(runs)):
-            return other
+            return legacy_name
     return title
 
 
 def group_names(experiment: Experiment) -> list[str]:
-    """Return the name of an experiment's group, and any that an earlier release has given it."""
+    """Return the name of an experiment's group, followed by any name that older releases used."""
     config = experiment.config
     title = config.get("experiment", {}).get("title", UNTITLED)
     prefix = config.get("tracking", {}).get("prefix", "")
@@ -136,20 +143,27 @@ def follow_renames(
     owner: Owner | None = None,
     groups: Sequence[str] = (),
 ) -> None:
-    """Give the runs of experiments that were kept under a dated name that name in MLflow too.
+    """Rename the MLflow runs of experiments that were set aside under a dated name.
 
-    `owner` is that of any experiment of the workspace. Without it, MLflow is taken to be shared.
-    The runs are looked for in their usual group, and in further `groups`.
+    Args:
+        client: The MLflow client.
+        ledger: The workspace's ledger.
+        name: The former or current name of the experiments to update.
+        owner: The `Owner` of any experiment in the workspace. If None, MLflow is assumed to be
+            shared with other workspaces.
+        groups: IDs of groups to search in addition to each experiment's usual group.
     """
-    everyone = sorted(ledger.experiments(), key=lambda each: each.created_at)
-    for kept in everyone:
+    experiments = sorted(ledger.experiments(), key=lambda experiment: experiment.created_at)
+    for kept in experiments:
         former = kept.environment.get(FORMER_NAME)
         began = repr(kept.created_at)
         if former is None or name not in (former, kept.name):
             continue
         keeper = replace(owner, experiment=kept) if owner else Owner(ledger, kept, ledger.workspace)
-        named = filter(None, map(client.get_experiment_by_name, group_names(kept)))
-        for group in dict.fromkeys([*(each.experiment_id for each in named), *groups]):
+        usual_groups = filter(None, map(client.get_experiment_by_name, group_names(kept)))
+        for group in dict.fromkeys(
+            [*(experiment.experiment_id for experiment in usual_groups), *groups]
+        ):
             runs = keeper.select(search_runs(client, group, EXPERIMENT, former))
             keeper.claim(client, runs)
             for run in runs:
@@ -161,18 +175,18 @@ def follow_renames(
 
 
 def comparison_page(group: str, runs: Sequence[str]) -> str:
-    """Return the page that compares some runs, as the part of its address from `#` on."""
+    """Return the URL fragment, starting with `#`, of the page that compares the given runs."""
     ids, groups = (
-        quote(json.dumps(each, separators=(",", ":")), "[],") for each in (runs, [group])
+        quote(json.dumps(id_list, separators=(",", ":")), "[],") for id_list in (runs, [group])
     )
     return f"#/compare-runs?runs={ids}&experiments={groups}&{ONLY_TRAINING}"
 
 
 def runs_filter(name: str, mark: str | None) -> str:
-    """Return MLflow's filter for the runs of an experiment that have a mark, or for all of its name.
+    """Return an MLflow filter for an experiment's runs, limited to a workspace's mark if given.
 
     >>> runs_filter("a", "0f")
     "tags.`quorumlab.experiment` = 'a' AND tags.`quorumlab.workspace` = '0f'"
     """
-    named = f"tags.`{EXPERIMENT}` = '{name}'"
-    return f"{named} AND tags.`{MARK}` = '{mark}'" if mark else named
+    name_filter = f"tags.`{EXPERIMENT}` = '{name}'"
+    return f"{name_filter} AND tags.`{MARK}` = '{mark}'" if mark else name_filter

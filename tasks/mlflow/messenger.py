@@ -1,4 +1,4 @@
-"""The driver's handle of the child process that talks to MLflow, which is `publisher`."""
+"""The driver's handle to the child process (`publisher`) that communicates with MLflow."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from quorumlab.tasks.session import ProgressListener
 
 END_SECONDS = 60.0
-"""The longest that a command waits at its end for runs to be ended. The process then goes on alone."""
+"""How long a command waits at exit for MLflow runs to be ended. The child then continues alone."""
 
 
 class Update(BaseModel, frozen=True):
-    """What a driver says about its experiment."""
+    """A progress message from the driver to the publisher."""
 
     name: str
     tracking: TrackingConfig
@@ -36,23 +36,27 @@ class Update(BaseModel, frozen=True):
 
 
 class Messenger(ChildProcess):
-    """A process of `publisher`. It shares the lock of a reminder. After `hang_up`, it ends those runs."""
+    """A handle to a `publisher` process.
+
+    The process shares the lock on a reminder file. After `hang_up`, it ends the MLflow runs that
+    the reminder refers to.
+    """
 
     def __init__(self, reminder: BinaryIO) -> None:
-        """Start it.
+        """Start the process.
 
         Raises:
-            OSError: it does not start.
+            OSError: the process cannot be started.
         """
         super().__init__(
             f"{__package__}.publisher", reminder.name, shared_files=[reminder.fileno()]
         )
-        self._talking = threading.Lock()
-        self._handing_over: threading.Thread | None = None
+        self._connection_lock = threading.Lock()
+        self._job_sender: threading.Thread | None = None
 
     @property
     def failure(self) -> str:
-        """Why it has ended, if it has failed."""
+        """The reason why the process failed, or an empty string if it has not failed."""
         exit_code = self.exit_code
         if not exit_code:
             return ""
@@ -62,43 +66,45 @@ class Messenger(ChildProcess):
 
     @property
     def is_publishing(self) -> bool:
-        """Whether it has got the final results."""
-        return self._handing_over is not None
+        """Whether `begin_publication` has been called with the final results."""
+        return self._job_sender is not None
 
     def send(self, update: Update) -> str:
-        """Wait until an update is made. Return what went wrong, or an empty text.
+        """Send an update and wait for it. Return an error message, or an empty string on success.
 
         Raises:
             ChildProcessError: the process has ended, or this command has hung up.
         """
-        with self._talking, self._expecting_life():
+        with self._connection_lock, self._raising_if_exited():
             if self.is_publishing:
                 return ""
             self.connection.send(update)
             return str(self.connection.recv())
 
     def begin_publication(self, job: object) -> None:
-        """Have the points published, without waiting for that or for an update."""
+        """Start publishing the points in the background, without waiting for a pending update."""
 
         def hand_over(content: bytes) -> None:
-            with self._talking, suppress(OSError):  # `end_publication` notices it
+            with self._connection_lock, suppress(OSError):  # `end_publication` detects the failure
                 self.connection.send_bytes(content)
 
-        self._handing_over = threading.Thread(
-            target=hand_over, args=[pickle.dumps(job)], daemon=True
-        )
-        self._handing_over.start()
+        self._job_sender = threading.Thread(target=hand_over, args=[pickle.dumps(job)], daemon=True)
+        self._job_sender.start()
 
     def end_publication(self, written: object, listener: ProgressListener) -> object:
-        """Have the experiment's own run published, now that its files are written. Return the result.
+        """Publish the experiment's parent run, now that its files are written. Return the result.
+
+        Args:
+            written: The `Written` value that describes the experiment's files.
+            listener: Receives the publisher's progress messages and notes.
 
         Raises:
             ChildProcessError: the process has ended.
-            QuorumlabError: as `publish_experiment`.
+            QuorumlabError: see `publish_experiment`.
         """
-        assert self._handing_over is not None
-        self._handing_over.join()
-        with self._expecting_life():
+        assert self._job_sender is not None
+        self._job_sender.join()
+        with self._raising_if_exited():
             self.connection.send(written)
             while isinstance(answer := self.connection.recv(), tuple):
                 kind, text = answer
@@ -108,7 +114,7 @@ class Messenger(ChildProcess):
         return answer
 
     @contextmanager
-    def _expecting_life(self) -> Iterator[None]:
+    def _raising_if_exited(self) -> Iterator[None]:
         try:
             yield
         except (EOFError, OSError) as error:
@@ -118,12 +124,13 @@ class Messenger(ChildProcess):
 
 @contextmanager
 def ending_if_stopped(reminder: Reminder, workspace: Path) -> Iterator[None]:
-    """See to it that no run stays RUNNING if the block, which publishes, does not reach its end."""
+    """Ensure that no MLflow run stays RUNNING if the publication in the block is interrupted."""
     with new_reminder(workspace) as file:
         reminder.write(Path(file.name))
         try:
             yield
-        except KeyboardInterrupt:  # after a kill or a failure of MLflow, the next command does it
+        # After a kill or an MLflow failure, the next command ends the runs.
+        except KeyboardInterrupt:
             Messenger(file).hang_up()
             raise
         Path(file.name).unlink(missing_ok=True)
@@ -132,14 +139,14 @@ def ending_if_stopped(reminder: Reminder, workspace: Path) -> Iterator[None]:
 @contextmanager
 def ending_left_runs(workspace: Path, note: Callable[[str], None]) -> Iterator[None]:
     """During the block, end the MLflow runs that killed commands have left RUNNING."""
-    left = {
+    messengers = {
         file.name: Messenger(file) for file in left_reminders(workspace.expanduser().absolute())
     }
-    for messenger in left.values():
+    for messenger in messengers.values():
         messenger.hang_up()
     end = time.monotonic() + END_SECONDS
     yield
-    for file, messenger in left.items():
+    for file, messenger in messengers.items():
         if messenger.wait(end - time.monotonic()) and messenger.failure:
             note(
                 f"MLflow may still show the runs of an earlier command as RUNNING: {messenger.failure}. "

@@ -1,4 +1,4 @@
-"""Delete the saved view that releases up to 0.5.0 made for each experiment, when its runs are deleted."""
+"""Delete an experiment's saved view, created by releases up to 0.5.0, along with its runs."""
 
 from __future__ import annotations
 
@@ -13,12 +13,20 @@ if TYPE_CHECKING:
     from mlflow import MlflowClient
 
 VIEW = "mlflow.sharedViewState."
-"""Prefix of the tags of an MLflow experiment that keep its saved views."""
+"""Prefix of the tags in which an MLflow experiment stores its saved views."""
 LINK = "Points with their means: [{0}](#/experiments/{1}/runs?workflowType=machine_learning&viewStateShareKey={0}). Others are under *Views* there."
 
 
 def delete_view(client: MlflowClient, group: str, owner: Owner, *, is_name_shared: bool) -> None:
-    """Delete the owner's view, and the link to it. One without a mark stays if others may use it."""
+    """Delete the saved view of an experiment, and the link to the view.
+
+    Args:
+        client: The MLflow client.
+        group: The ID of the MLflow experiment.
+        owner: The experiment whose view is deleted.
+        is_name_shared: Whether another workspace has runs under the same experiment name. If so, a
+            view without a workspace mark is kept.
+    """
     name = owner.experiment.name
     tags = client.get_experiment(group).tags
     for title in (name, f"{name}-{owner.mark}"):

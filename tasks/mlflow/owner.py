@@ -1,12 +1,12 @@
-"""Which runs in MLflow are ours. Other workspaces may publish to the same server under the same names.
+"""Identify this workspace's MLflow runs. Other workspaces may use the same server and names.
 
-A publication replaces and deletes runs, so it must never take a colleague's `tills` for ours. Each
-run therefore has a *mark*: a tag with the identity of its workspace
-(`system/folders/workspace_identity.py`). A copy of a workspace has another identity. It owns the
-runs in its own copy of `mlflow.db`, but none on a shared server.
+A publication replaces and deletes runs, so it must never mistake a colleague's experiment `tills`
+for ours. Each run therefore has a *mark*: a tag with the identity of its workspace
+(`system/folders/workspace_identity.py`). A copy of a workspace has a different identity. It owns
+the runs in its copy of `mlflow.db`, but none of the original's runs on a shared server.
 
-Releases up to 0.2.0 wrote no mark. Their runs get it if the ledger shows that they are ours, and
-are left alone otherwise, because a duplicate costs less than a colleague's lost run.
+Releases up to 0.2.0 wrote no mark. Their runs are marked if the ledger shows that they are ours,
+and are left alone otherwise, because a duplicate does less harm than deleting a colleague's run.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ CONTENT = "quorumlab.content"
 SUBJECT = "quorumlab.subject"
 USER = "mlflow.user"
 BEGAN = "mlflow.quorumlab.began"
-"""Tells apart the experiments that have had one name."""
+"""Tag with the creation time, which distinguishes experiments that have had the same name."""
 CALLER = "mlflow.quorumlab.caller"
-"""The calling program's run. Each such run gets its own copy of an experiment."""
+"""Tag with the calling program's MLflow run. Each such run gets a separate copy of the results."""
 FIRST_RELEASE = "quorumlab.state"
-"""Only the runs of the first release have this tag. They are laid out differently, and stay."""
+"""Tag found only on runs from the first release. Their layout differs, so they are not replaced."""
 
 
 @dataclass(frozen=True)
@@ -57,15 +57,15 @@ class Owner:
 
     @property
     def mark(self) -> str:
-        """The value of the tag `MARK` in its runs."""
+        """The value of the tag `MARK` on the experiment's runs."""
         return self._identity.id
 
     def tags_of(self, content: Content, parent: str | None) -> dict[str, str]:
-        """Return the tags that each of its runs has, live or not. `parent` is the run that it is nested in."""
-        above = parent or self.callers_run
+        """Return the tags that both live and final runs have. `parent` is the parent run's ID."""
+        parent_id = parent or self.callers_run
         return {
             **self.tags,
-            **({PARENT: above} if above else {}),
+            **({PARENT: parent_id} if parent_id else {}),
             USER: user_name(),
             SUBJECT: content.subject,
             NAME: content.name,
@@ -74,34 +74,41 @@ class Owner:
 
     @property
     def tags(self) -> dict[str, str]:
-        """The tags that say whose a run is."""
+        """The tags that identify the owner of a run."""
         began = repr(self.experiment.created_at)
         tags = {EXPERIMENT: self.experiment.name, MARK: self.mark, BEGAN: began}
         return tags | {CALLER: self.callers_run} if self.callers_run else tags
 
     def runs(self, client: MlflowClient, group: str) -> list[Run]:
-        """Return its runs in an MLflow experiment, without its copies under other runs of the caller."""
+        """Return this experiment's runs in a group, excluding copies under other caller runs."""
         runs = self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
         return [run for run in runs if run.data.tags.get(CALLER, "") == self.callers_run]
 
     def select(self, runs: Sequence[Run]) -> list[Run]:
-        """Return its own among the runs that have its name, or had it."""
+        """Return the runs that belong to this experiment, given runs tagged with its name.
+
+        The name may be the experiment's current name or a former name.
+        """
         marks = {self.mark}
         if self.is_local:  # the database is copied with the workspace
             marks |= set(self._identity.copied_from)
-            known = [run.data.tags for run in runs if self._is_recorded(run)]
-            marks |= {tags[MARK] for tags in known if MARK in tags and self._began_with(tags)}
-        ours = {run.info.run_id for run in runs if run.data.tags.get(MARK) in marks}
+            recorded_tags = [run.data.tags for run in runs if self._is_recorded(run)]
+            marks |= {
+                tags[MARK] for tags in recorded_tags if MARK in tags and self._has_same_start(tags)
+            }
+        owned_ids = {run.info.run_id for run in runs if run.data.tags.get(MARK) in marks}
         has_unmarked = any(MARK not in run.data.tags for run in runs)
-        # A copy has the ledger of its original, so that ledger proves nothing about a server.
+        # A copied workspace has the original's ledger, which therefore does not prove that the copy
+        # owns a run on a server.
         if has_unmarked and (self.is_local or not self._identity.copied_from):
-            ours |= set(self._unmarked(runs, ours))
-        return [run for run in runs if run.info.run_id in ours]
+            owned_ids |= set(self._owned_unmarked_ids(runs, owned_ids))
+        return [run for run in runs if run.info.run_id in owned_ids]
 
     def claim(self, client: MlflowClient, runs: Sequence[Run]) -> None:
-        """Mark its runs, before a publication replaces the entries of the ledger that identify them."""
+        """Mark the runs as ours, before a publication replaces the ledger entries for them."""
         unmarked = [run for run in runs if run.data.tags.get(MARK) != self.mark]
-        for run in sorted(unmarked, key=self._is_recorded):  # those identify the rest after a kill
+        # Recorded runs are marked last, because they identify the others after a kill.
+        for run in sorted(unmarked, key=self._is_recorded):
             client.set_tag(run.info.run_id, MARK, self.mark)
 
     @cached_property
@@ -112,17 +119,17 @@ class Owner:
         return Identity(id=content_hash(self.experiment.created_at)[:12])
 
     @cached_property
-    def _recorded(self) -> set[str]:
+    def _recorded_ids(self) -> set[str]:
         return mlflow_runs(self.ledger, self.experiment.name)
 
     def _is_recorded(self, run: Run) -> bool:
-        return run.info.run_id in self._recorded
+        return run.info.run_id in self._recorded_ids
 
-    def _began_with(self, tags: Mapping[str, str]) -> bool:
+    def _has_same_start(self, tags: Mapping[str, str]) -> bool:
         return tags.get(BEGAN) == repr(self.experiment.created_at)
 
-    def _unmarked(self, runs: Sequence[Run], marked: set[str]) -> Iterator[str]:
-        """Yield the ids of the runs without a mark that an earlier release has published for it."""
+    def _owned_unmarked_ids(self, runs: Sequence[Run], marked: set[str]) -> Iterator[str]:
+        """Yield the IDs of unmarked runs that an earlier release published for this experiment."""
         rows = each_run(self.ledger, self.experiment.name)
         starts = {round(1e3 * row.claimed_at) for row in rows if row.claimed_at}
         parents = {run.data.tags.get(PARENT) for run in runs if self._is_recorded(run)}
@@ -132,7 +139,7 @@ class Owner:
             if MARK in tags:
                 is_ours = run.info.run_id in marked
             elif BEGAN in tags:
-                is_ours = self._began_with(tags)
+                is_ours = self._has_same_start(tags)
             elif _is_whole(run) and FIRST_RELEASE not in tags:
                 is_ours = self.is_local or follows_ours  # 0.1 created it right after its points
             else:
@@ -147,13 +154,19 @@ class Owner:
 def owner_of(
     ledger: Ledger, experiment: Experiment, tracking: TrackingConfig, workspace: Path
 ) -> Owner:
-    """Return an experiment as the owner of runs in the MLflow that `tracking` names.
+    """Return the `Owner` of an experiment's runs in the MLflow instance that `tracking` selects.
+
+    Args:
+        ledger: The workspace's ledger.
+        experiment: The experiment's row in the ledger.
+        tracking: The tracking settings.
+        workspace: The workspace folder.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
     """
-    own = tracking_address(TrackingConfig(), workspace)
-    is_local = tracking_address(tracking, workspace) == own
+    local_address = tracking_address(TrackingConfig(), workspace)
+    is_local = tracking_address(tracking, workspace) == local_address
     callers_run = tracking.caller.run_id if tracking.caller else ""
     return Owner(ledger, experiment, workspace, is_local, callers_run)
 
@@ -163,6 +176,6 @@ def _is_whole(run: Run) -> bool:
 
 
 def _start_ms(run: Run) -> int:
-    """Return when the simulation behind a run began. In 0.1, only its metrics have that time."""
+    """Return the start time of a run's simulation. Release 0.1 stored it only in the metrics."""
     times = [metric.timestamp for metric in run.data.to_proto().metrics]
     return int(run.info.start_time if FIRST_RELEASE in run.data.tags else min(times, default=0))

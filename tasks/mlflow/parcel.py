@@ -1,8 +1,9 @@
-"""Hand a job with very many runs to the publisher.
+"""Send a job with a very large number of runs to the publisher.
 
-Until it is done, pickle remembers every object that it has seen. For the records of an experiment,
-that takes more memory than they do themselves. So they are pickled a thousand at a time, and the
-rest of the job refers to them by their places. The publisher receives the job itself:
+While it serializes a value, pickle keeps a memo of every object that it has seen. For an
+experiment's records, the memo takes more memory than the records do. The records are therefore
+pickled a thousand at a time, and the rest of the job refers to them by index. Unpickling yields the
+job itself:
 
     pickle.loads(pickle.dumps(Parcel(job, records))) == job
 """
@@ -22,26 +23,26 @@ from quorumlab.sim_core.ledger.run_queries import parts_of
 
 @dataclass(frozen=True)
 class Parcel:
-    """A value that refers to many records, as it is sent."""
+    """A wrapper that pickles a value with many records using little memory."""
 
     content: object
     records: Sequence[RunRecord]
 
     def __reduce__(self) -> tuple[Any, ...]:
-        places = {id(record): place for place, record in enumerate(self.records)}
+        indexes = {id(record): index for index, record in enumerate(self.records)}
 
         class Pickler(pickle.Pickler):
             def persistent_id(self, value: object) -> int | None:
-                return places.get(id(value))
+                return indexes.get(id(value))
 
         rest = io.BytesIO()
         Pickler(rest).dump(self.content)
-        places.clear()
+        indexes.clear()
         parts = [zlib.compress(pickle.dumps(part), 1) for part in parts_of(self.records)]
-        return _unpacked, (rest.getvalue(), parts)
+        return _unpack, (rest.getvalue(), parts)
 
 
-def _unpacked(rest: bytes, parts: Sequence[bytes]) -> object:
+def _unpack(rest: bytes, parts: Sequence[bytes]) -> object:
     records: list[RunRecord] = []
     for part in parts:
         records += pickle.loads(zlib.decompress(part))  # noqa: S301

@@ -1,7 +1,8 @@
-"""The child process that talks to MLflow, so that a driver neither imports it nor waits for it.
+"""The child process that calls MLflow, so that the driver neither imports nor waits for MLflow.
 
-It answers each `Update` with what went wrong, or an empty text. A `Job` is the final publication.
-When the driver hangs up or dies, it ends the runs of its reminder.
+The process replies to each `Update` with an error message, or an empty string on success. A `Job`
+requests the final publication. When the driver disconnects or dies, the process ends the MLflow
+runs that its reminder file refers to.
 """
 
 from __future__ import annotations
@@ -28,11 +29,11 @@ from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.mlflow.runs import Job, Published, publish_experiment
 
 IMPATIENT = {RETRIES: "0", TIMEOUT: "15"}
-"""The next update tries again, and other commands of the workspace wait for MLflow meanwhile."""
+"""Fail fast: the next update retries, and a slow request blocks the workspace's other commands."""
 
 
 def main() -> None:
-    """Serve the driver, and then end the runs."""
+    """Handle the driver's requests, and then end any MLflow runs that are still RUNNING."""
     gc.set_threshold(100_000, 20, 20)  # as in the driver
     driver, (file,) = from_parent()
     reminder = Path(file)
@@ -46,7 +47,7 @@ def main() -> None:
     except QuorumlabError as error:
         sys.exit(_one_line(error))
     finally:
-        gc.freeze()  # a last collection would take longer than the driver waits
+        gc.freeze()  # a final garbage collection would take longer than the driver waits
 
 
 def _serve(driver: Connection, ledger: Ledger, reminder: Path) -> None:
@@ -94,12 +95,12 @@ def _publish(job: Job, driver: Connection, ledger: Ledger, file: Path) -> Publis
 
 @contextmanager
 def _impatiently() -> Iterator[None]:
-    before = {name: os.environ[name] for name in IMPATIENT}
+    previous_values = {name: os.environ[name] for name in IMPATIENT}
     os.environ.update(IMPATIENT)
     try:
         yield
     finally:
-        os.environ.update(before)
+        os.environ.update(previous_values)
 
 
 def _one_line(error: Exception) -> str:

@@ -1,15 +1,15 @@
-"""Files that say where MLflow has runs that are RUNNING, so that they are ended even after a kill.
+"""Files that record where MLflow has RUNNING runs, so that the runs can be ended after a kill.
 
-MLflow would show the live runs of a killed command as RUNNING for ever. So a command keeps a
-*reminder*, such as `mlflow.running-3fa9c1d28b01c7e4` in the workspace, while it shows or publishes
-an experiment:
+Otherwise MLflow would show the live runs of a killed command as RUNNING forever. While a command
+shows or publishes an experiment, it keeps a *reminder* file in the workspace, such as
+`mlflow.running-3fa9c1d28b01c7e4`:
 
-1. It creates the file empty, and locks it. Its publisher shares the lock.
-2. Once MLflow has answered, and before any run is created, the file gets the place and the tags of
-   the runs.
-3. After the publication, the file is removed. If the driver dies first, the publisher ends the
-   runs, and removes it.
-4. If both die, the next command finds a reminder without a lock, and ends the runs
+1. The command creates an empty file and locks it. The publisher shares the lock.
+2. Once MLflow has responded, and before any run is created, the location and the tags of the runs
+   are written to the file.
+3. After the publication, the file is removed. If the driver dies first, the publisher ends the runs
+   and removes the file.
+4. If both processes die, the next command finds an unlocked reminder and ends the runs
    (`messenger.ending_left_runs`).
 
 Live runs carry the reminder's name in a tag, so a run that a later command has taken over is not
@@ -42,16 +42,16 @@ PREFIX = "mlflow.running-"
 
 
 class Reminder(BaseModel, frozen=True):
-    """The content of such a file."""
+    """The content of a reminder file."""
 
     tracking: TrackingConfig
     address_hash: str
-    """Only a hash is kept, because the address may come from the environment, and have a secret in it."""
+    """Only a hash is stored, because an address from the environment may contain a secret."""
     group: str
     identity: str
     """The identity of the workspace."""
     tags: dict[str, str]
-    """The tags that say whose the runs are."""
+    """The tags that identify the owner of the runs."""
 
     @classmethod
     def of(cls, tracking: TrackingConfig, owner: Owner, group: str) -> Reminder:
@@ -66,35 +66,37 @@ class Reminder(BaseModel, frozen=True):
 
     @classmethod
     def read(cls, file: Path) -> Reminder | None:
-        """Return the content of a file, if it has any.
+        """Read a reminder file. Return None if the file is empty or missing.
 
         Raises:
-            WorkspaceError: it is damaged.
+            WorkspaceError: the file is damaged.
         """
         try:
             return cls.model_validate_json(file.read_bytes()) if is_written(file) else None
         except ValueError as error:
-            raise WorkspaceError("the file that names them is damaged") from error
+            raise WorkspaceError("the file that lists these runs is damaged") from error
 
     def write(self, file: Path) -> None:
-        """Write it in place, since a new file would not have the lock."""
+        """Write the reminder to `file` in place, because a new file would not be locked."""
         with file.open("r+b") as opened:
             opened.write(self.model_dump_json().encode())
             opened.truncate()
             os.fsync(opened.fileno())
 
     def belongs_to(self, workspace: Path) -> bool:
-        """Return whether the runs are a workspace's own, and not those of the one it was copied from."""
+        """Return whether the runs belong to `workspace`, not to a workspace it was copied from."""
         return self._is_local or self.identity == provide_identity(workspace).id
 
     def same_tracking(self, workspace: Path) -> TrackingConfig:
-        """Return the settings that lead to the runs.
+        """Return the tracking settings with which the runs can be reached.
 
         Raises:
-            ConfigurationError: the environment names another server now, or none.
+            ConfigurationError: the environment now specifies a different server, or no server.
         """
         if not self._is_local and _address_hash(self.tracking, workspace) != self.address_hash:
-            raise ConfigurationError("MLFLOW_TRACKING_URI names another server than it did then")
+            raise ConfigurationError(
+                "MLFLOW_TRACKING_URI has changed since that command, and names another server"
+            )
         return self.tracking
 
     @property
@@ -107,7 +109,7 @@ def _address_hash(tracking: TrackingConfig, workspace: Path) -> str:
 
 
 def is_written(file: Path) -> bool:
-    """Return whether MLflow may have runs that a file stands for."""
+    """Return whether a reminder file has content, meaning that MLflow may have runs to end."""
     try:
         return file.stat().st_size > 0
     except FileNotFoundError:
@@ -115,18 +117,21 @@ def is_written(file: Path) -> bool:
 
 
 def new_reminder(workspace: Path) -> BinaryIO:
-    """Return an empty file, open and locked."""
+    """Create an empty reminder file, and return it open and locked."""
     file = (workspace / f"{PREFIX}{secrets.token_hex(8)}").open("xb")
     fcntl.flock(file, fcntl.LOCK_EX)
     return file
 
 
 def left_reminders(workspace: Path) -> Iterator[BinaryIO]:
-    """Yield the files of commands that have ended, open and locked. A read-only workspace has none."""
+    """Yield the reminder files left by commands that have exited, open and locked.
+
+    Nothing is yielded for a read-only workspace.
+    """
     if not os.access(workspace, os.W_OK):
         return
     for path in filter(is_written, workspace.glob(f"{PREFIX}*")):
-        # It is just removed, another user's, or in use.
+        # Skip a file that was just removed, belongs to another user, or is in use.
         with (
             suppress(FileNotFoundError, PermissionError, BlockingIOError),
             path.open("r+b") as file,

@@ -1,23 +1,26 @@
-"""Publish an experiment to MLflow: a parent run for the whole, and a child run for each point.
+"""Publish an experiment to MLflow as a parent run with a child run for each point.
 
-MLflow should show what the ledger says, but it cannot change a parameter or a curve, and it has no
-transactions. So each run is tagged with the hash of its content, and a publication compares hashes:
+MLflow should match the ledger, but it cannot change a parameter or a curve, and it has no
+transactions. Each run is therefore tagged with a hash of its content, and a publication compares
+hashes:
 
 1. It finds the runs that this workspace has published for the experiment (`owner`).
-2. A run that is complete and has the wanted hash stays. Any other content is written to its live
-   run, or to a new run. A run gets its final status last, so one that a kill has left half written
-   is never taken for complete.
-3. The parent has the experiment's files, which the driver writes while the points are published. So
-   it begins as a live run without results, and is completed after the points.
-4. Outdated runs pass on what users have added to them (`additions`), and are deleted. If something
-   cannot be passed on, the old run stays, marked as superseded.
+2. A complete run with the expected hash is kept. Any other content is written to its live run, or
+   to a new run. The final status is set last, so a run that a kill left half written is never
+   mistaken for a complete run.
+3. The parent run holds the experiment's files, which the driver writes while the points are being
+   published. The parent therefore starts as a live run without results, and is completed after the
+   points.
+4. Users' additions are copied from outdated runs to their successors (`additions`), and the
+   outdated runs are deleted. If something cannot be copied, the old run is kept and marked as
+   superseded.
 
-Nothing is deleted before its successor is complete, so publishing again completes whatever a kill
-has interrupted.
+Nothing is deleted before its successor is complete, so publishing again finishes any work that a
+kill interrupted.
 
-For example, going from 20 to 40 replicates changes the hash of every point. Each gets a new MLflow
-run, and a tag that the user had set on the old run moves to it. Publishing once more then finds
-every run as it should be.
+For example, going from 20 to 40 replicates changes the hash of every point. Each point gets a new
+MLflow run, and any tag that the user set on the old run is copied to the new run. A further
+publication then finds every run up to date.
 """
 
 from __future__ import annotations
@@ -98,27 +101,27 @@ PROGRESS_EVERY = 100
 
 @dataclass(frozen=True)
 class Job:
-    """What is published of an experiment."""
+    """The data to publish for an experiment."""
 
     name: str
     tracking: TrackingConfig
     workspace: Path
     contents: Sequence[Content]
-    """The content of each MLflow run. That of the whole experiment is the last."""
+    """The content of each MLflow run. The last item is for the whole experiment."""
 
     def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
-        """Say now and then how many runs are published."""
+        """Report the number of published runs, once every `PROGRESS_EVERY` runs."""
         if n_done % PROGRESS_EVERY == 0:
             show(f"publishing to MLflow: {n_done:,} of {len(self.contents):,}")
 
 
 @dataclass(frozen=True)
 class Written:
-    """What is known of an experiment once its files are written."""
+    """Information that becomes available once an experiment's files are written."""
 
     has_new_files: bool
     note: str
-    """Its description, which shows a figure if there is one."""
+    """The experiment's description, which includes a figure if there is one."""
 
 
 @dataclass(frozen=True)
@@ -126,7 +129,7 @@ class Published:
     """The result of a job."""
 
     points: dict[str, str]
-    """The MLflow run of each point, by its label."""
+    """The MLflow run ID of each point, by label."""
     whole: str
     problems: list[str]
 
@@ -137,7 +140,7 @@ class Target:
 
     client: MlflowClient
     group: str
-    """Id of the MLflow experiment."""
+    """The ID of the MLflow experiment."""
     experiment: Experiment
     workspace: Path
     optional_files: Callable[[str], AbstractContextManager[None]]
@@ -146,7 +149,7 @@ class Target:
 
 
 def job_of(session: Session, outcome: Outcome, steps_of: StepsOf) -> Job:
-    """Return what to publish."""
+    """Return the job that publishes an experiment's outcome."""
     tracking = session.config.tracking
     experiment = find_experiment(session.ledger, outcome.name)
     contents = contents_of(
@@ -162,11 +165,18 @@ def publish_experiment(
     after_run: Callable[[int], None],
     reminding: Callable[[Reminder], AbstractContextManager[None]],
 ) -> Published:
-    """Publish the points of an experiment, and then its own run, which has the files of its folder.
+    """Publish an experiment's points, and then the parent run with the experiment's files.
+
+    Args:
+        ledger: The workspace's ledger.
+        job: The data to publish.
+        await_files: Blocks until the experiment's files are written.
+        after_run: Called after each nested run with the number of runs published so far.
+        reminding: Returns a context manager that keeps a reminder file during the publication.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
-        ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
+        ServiceUnavailable: MLflow does not respond or rejects a request. Publish again to continue.
     """
     tracking = job.tracking
     workspace = job.workspace
@@ -180,54 +190,61 @@ def publish_experiment(
         group = provide_group(client, tracking, owner)
         follow_renames(client, ledger, experiment.name, owner, [group])
         stack.enter_context(reminding(Reminder.of(tracking, owner, group)))
-        ours = owner.runs(client, group)
-        owner.claim(client, ours)
-        optional = partial(optional_files, client, tracking, problems=problems)
-        target = Target(client, group, experiment, workspace, optional, owner, LiveRuns(ours))
-        found = _replaceable(ours)
-        complete = {r.data.tags[CONTENT]: r for r in found if r.info.status in COMPLETE}
+        owned_runs = owner.runs(client, group)
+        owner.claim(client, owned_runs)
+        tolerate_file_errors = partial(optional_files, client, tracking, problems=problems)
+        target = Target(
+            client, group, experiment, workspace, tolerate_file_errors, owner, LiveRuns(owned_runs)
+        )
+        replaceable = _replaceable(owned_runs)
+        complete = {r.data.tags[CONTENT]: r for r in replaceable if r.info.status in COMPLETE}
         *nested, whole = contents
         ids: dict[str, str] = {}
         if any(content.digest not in complete for content in nested):
             parent = _open_parent(target, whole)
             ids[WHOLE] = parent.info.run_id
-            found = _unique([*found, parent])
+            replaceable = _unique([*replaceable, parent])
         for n_done, content in enumerate(nested, 1):
-            same = complete.get(content.digest)
-            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            unchanged_run = complete.get(content.digest)
+            ids[content.subject] = _provide(target, content, unchanged_run, ids.get(content.parent))
             after_run(n_done)
         written = await_files()
         first_parent = ids.get(WHOLE)
         whole = replace(
             whole, note=_with_link(written.note, group, [ids[p.subject] for p in points])
         )
-        same = None if written.has_new_files or first_parent else complete.get(whole.digest)
-        ids[WHOLE] = _provide(target, whole, same, None)
+        unchanged_run = (
+            None if written.has_new_files or first_parent else complete.get(whole.digest)
+        )
+        ids[WHOLE] = _provide(target, whole, unchanged_run, None)
         for point in points:
-            above = first_parent or complete[point.digest].data.tags.get(PARENT)
-            if above != ids[WHOLE]:
+            current_parent = first_parent or complete[point.digest].data.tags.get(PARENT)
+            if current_parent != ids[WHOLE]:
                 client.set_tag(ids[point.subject], PARENT, ids[WHOLE])
         settings = {key for content in contents for key in content.params}
-        earlier = {r.mlflow_run_id: r.label for r in whole.records if r.mlflow_run_id}
-        found.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
-        for old, successor in _successors(found, contents, ids, earlier):
+        earlier_labels = {r.mlflow_run_id: r.label for r in whole.records if r.mlflow_run_id}
+        replaceable.sort(key=lambda run: run.data.tags.get(SUBJECT) == WHOLE)  # children go first
+        for old, successor in _successors(replaceable, contents, ids, earlier_labels):
             _retire(target, old, successor, settings)
-    of_points = {point.name: ids[point.subject] for point in points}
-    return Published(of_points, ids[whole.subject], problems)
+    point_ids = {point.name: ids[point.subject] for point in points}
+    return Published(point_ids, ids[whole.subject], problems)
 
 
 def _with_link(note: str, group: str, points: Sequence[str]) -> str:
-    """Return a description that begins with a link to the points. Ticking their parent includes it too."""
+    """Prepend a link that compares the points to a description.
+
+    Selecting the parent run in MLflow's table instead would include the parent in the comparison.
+    """
     if len(points) < 2:
         return note
-    which = f"first {MAX_COMPARED}" if len(points) > MAX_COMPARED else len(points)
+    count = f"first {MAX_COMPARED}" if len(points) > MAX_COMPARED else len(points)
     return (
-        f"[Compare the {which} points]({comparison_page(group, points[:MAX_COMPARED])})\n\n{note}"
+        f"[Compare the {count} points]({comparison_page(group, points[:MAX_COMPARED])})\n\n{note}"
     )
 
 
 def _open_parent(target: Target, whole: Content) -> Run:
-    """Return the live run of an experiment. If it has not been watched, create one."""
+    """Return the experiment's live run, creating it if no live update has done so."""
     if (run := target.live.find(whole)) is None:
         tags = live_tags(target.owner, replace(whole, note=UNFINISHED), None, {})
         run = target.client.create_run(target.group, whole.start_ms, tags=tags, run_name=whole.name)
@@ -249,15 +266,17 @@ def _replaceable(runs: Sequence[Run]) -> list[Run]:
     ]
 
 
-def _provide(target: Target, content: Content, same: Run | None, parent: str | None) -> str:
-    """Return the id of a run with this content: a new one, unless there is the same already."""
-    if same is None:
+def _provide(
+    target: Target, content: Content, unchanged_run: Run | None, parent: str | None
+) -> str:
+    """Return the ID of a run with this content: `unchanged_run` if given, or else a new run."""
+    if unchanged_run is None:
         return _create(target, content, parent)
-    run = str(same.info.run_id)
-    tags = same.data.tags
+    run = str(unchanged_run.info.run_id)
+    tags = unchanged_run.data.tags
     if parent and tags.get(PARENT) != parent:
         target.client.set_tag(run, PARENT, parent)
-    if LACKS_FILES in tags and _upload(target, same.info, content.texts(), content.folder):
+    if LACKS_FILES in tags and _upload(target, unchanged_run.info, content.texts(), content.folder):
         target.client.delete_tag(run, LACKS_FILES)
     return run
 
@@ -279,7 +298,9 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
         CONTENT: content.digest,
         KIND: content.kind,
     }
-    tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
+    tags |= record_of(
+        tags, content.params, {m[0] for m in metrics}, _file_sizes(texts, content.folder)
+    )
     new = NewRun(
         group=target.group,
         name=content.name,
@@ -294,11 +315,11 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
     return target.live.completed_by(content, new)
 
 
-def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
+def _file_sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
     sizes = {name: len(text.encode()) for name, text in texts.items()}
     if folder is not None:
         files = filter(
-            Path.is_file, chain(*([part, *part.rglob("*")] for part in _uploaded(folder)))
+            Path.is_file, chain(*([part, *part.rglob("*")] for part in _paths_to_upload(folder)))
         )
         sizes |= {file.relative_to(folder).as_posix(): file.stat().st_size for file in files}
     return sizes
@@ -309,7 +330,7 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
     with target.optional_files(run_id):
         add_texts(target.client, texts, run)
         if folder is not None:
-            for part in _uploaded(folder):
+            for part in _paths_to_upload(folder):
                 if part == folder:
                     target.client.log_artifacts(run_id, str(folder))
                 elif part.is_dir():
@@ -320,37 +341,40 @@ def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path
     return False
 
 
-def _uploaded(folder: Path) -> list[Path]:
-    """Return an experiment's folder, or its parts without the large ones: tables of runs and Data Docs."""
-    large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]  # or unfinished
+def _paths_to_upload(folder: Path) -> list[Path]:
+    """Return an experiment's folder, or its entries except the large run tables and Data Docs."""
+    # Hidden entries are unfinished.
+    large = [folder / TABLES, folder / DATA_DOCS, *folder.glob(f"{HIDDEN}-*")]
     if not any(map(Path.is_dir, large)):
         return [folder]
     return [part for part in folder.iterdir() if part not in large]
 
 
 def _successors(
-    found: Sequence[Run],
+    runs: Sequence[Run],
     contents: Sequence[Content],
     ids: Mapping[str, str],
     labels: Mapping[str, str],
 ) -> Iterator[tuple[Run, str | None]]:
-    """Yield the runs that are out of date, each with the one that replaces it.
+    """Yield each outdated run with the ID of the run that replaces it, or None.
 
-    `labels` has the points of the runs that the ledger knows. Those of quorumlab 0.1 have no subject.
+    `labels` maps the MLflow run IDs in the ledger to point labels. It is needed for runs from
+    quorumlab 0.1, which have no subject.
     """
-    named = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
+    ids_by_name = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
     current = set(ids.values())
-    for run in found:
+    for run in runs:
         if run.info.run_id not in current:
             tags = run.data.tags
             name = labels.get(run.info.run_id, run.info.run_name)
-            yield run, ids.get(tags.get(SUBJECT, "")) or named.get(f"{tags.get(KIND)} {name}")
+            yield run, ids.get(tags.get(SUBJECT, "")) or ids_by_name.get(f"{tags.get(KIND)} {name}")
 
 
 def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
-    """Delete a run once its successor has all that users added. Otherwise mark it as superseded.
+    """Copy users' additions to the successor and delete the old run, or else mark it superseded.
 
-    So is a run that the login may not delete, or its point would be there twice.
+    A run that the user has no permission to delete is also marked as superseded. Otherwise its
+    point would appear twice.
     """
     client = target.client
     run = old.info.run_id
@@ -382,11 +406,19 @@ def delete_published(
     *,
     is_for_good: bool = False,
 ) -> int:
-    """Delete the MLflow runs of an experiment. Return how many runs of that name are not ours.
+    """Delete an experiment's MLflow runs. Return the number of others' runs with the same name.
+
+    Args:
+        tracking: The tracking settings.
+        ledger: The workspace's ledger.
+        experiment: The experiment's row in the ledger.
+        workspace: The workspace folder.
+        is_for_good: Whether to also remove the deleted runs permanently from the workspace's MLflow
+            database.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
-        ServiceUnavailable: MLflow does not answer, or refuses.
+        ServiceUnavailable: MLflow does not respond or rejects a request.
     """
     if tracking.kind == "mlflow_local" and not (workspace / DATABASE).exists():
         return 0
@@ -394,26 +426,26 @@ def delete_published(
         owner = owner_of(ledger, experiment, tracking, workspace)
         follow_renames(client, ledger, experiment.name, owner)
         if (group := existing_group(client, tracking, owner)) is not None:
-            named = search_runs(client, group, EXPERIMENT, experiment.name)
-            ours = owner.select(named)
-            owner.claim(client, ours)
-            for run in ours:
+            same_name_runs = search_runs(client, group, EXPERIMENT, experiment.name)
+            owned_runs = owner.select(same_name_runs)
+            owner.claim(client, owned_runs)
+            for run in owned_runs:
                 end_run(client, run)
-            _delete(client, ours, workspace)
-            delete_view(client, group, owner, is_name_shared=len(ours) < len(named))
+            _delete(client, owned_runs, workspace)
+            delete_view(client, group, owner, is_name_shared=len(owned_runs) < len(same_name_runs))
             if is_for_good and owner.is_local:
                 _purge(client, group, owner)
-            return len(named) - len(ours)
+            return len(same_name_runs) - len(owned_runs)
     return 0
 
 
 def _purge(client: MlflowClient, group: str, owner: Owner) -> None:
-    """Remove the rows of an experiment's deleted runs, as `mlflow gc` does for all."""
+    """Remove the rows of an experiment's deleted runs, as `mlflow gc` does for all deleted runs."""
     from mlflow.entities import ViewType
 
     store = client._tracking_client.store  # noqa: SLF001
-    wanted = f"tags.`{BEGAN}` = '{owner.tags[BEGAN]}'"
-    while runs := client.search_runs([group], wanted, ViewType.DELETED_ONLY):
+    run_filter = f"tags.`{BEGAN}` = '{owner.tags[BEGAN]}'"
+    while runs := client.search_runs([group], run_filter, ViewType.DELETED_ONLY):
         for run in runs:
             store._hard_delete_run(run.info.run_id)  # noqa: SLF001
 

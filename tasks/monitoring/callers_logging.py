@@ -1,11 +1,13 @@
-"""Let the log file have more records than the calling program wants, without flooding that program.
+"""Write detailed records to the log file without flooding the calling program's log handlers.
 
-The file needs the logger `quorumlab` at `INFO`. But `logging` hands a record that has passed its own logger
-to the handlers of all loggers above it, whatever their levels. A program that has called
-`basicConfig(level=WARNING)`, or runs in a Prefect flow, would print every line of the file.
+The log file needs the logger `quorumlab` at level `INFO`. But once a record has passed its logger's
+level, `logging` passes it to the handlers of all ancestor loggers, regardless of those loggers'
+levels. A program that has called `basicConfig(level=WARNING)`, or that runs in a Prefect flow,
+would print every line of the file.
 
-So while a file is open, the logger stops propagating, and a `Relay` stands in for it as the program had
-set it up. The program gets the records that it would get if there were no file.
+While a log file is open, the logger therefore stops propagating, and a `Relay` reproduces the
+logger's original configuration. The program receives the same records as it would without a log
+file.
 """
 
 from __future__ import annotations
@@ -17,11 +19,11 @@ from contextlib import contextmanager
 
 ROOT = logging.getLogger("quorumlab")
 _CHANGING = threading.Lock()
-"""Threads may begin and end experiments in any order."""
+"""Lock for changes to the logger, because threads may start and end experiments in any order."""
 
 
 class Relay(logging.Handler):
-    """Takes over the level and the handlers of the logger `quorumlab`, until the last file is closed."""
+    """Takes over the level and handlers of the logger `quorumlab` while any log file is open."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -33,13 +35,16 @@ class Relay(logging.Handler):
         ROOT.propagate = False
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Pass a record on if the program's own levels allow it."""
-        # Without any handler, `logging` would print the warnings that the terminal shows already.
+        """Forward a record if the calling program's log levels allow it."""
+        # Without any handler, `logging` would print warnings that the terminal already shows.
         if record.levelno >= self._level_for(record.name) and self.usual.hasHandlers():
             self.usual.callHandlers(record)
 
     def _level_for(self, name: str) -> int:
-        """Return the level that the program has given a logger such as `quorumlab.runs`, or one above it."""
+        """Return the level that the program set for a logger, such as `quorumlab.runs`.
+
+        If the logger has no level, use the level of its nearest ancestor.
+        """
         logger: logging.Logger | None = logging.getLogger(name)
         while logger is not None and logger is not ROOT:
             if logger.level:
@@ -48,7 +53,10 @@ class Relay(logging.Handler):
         return self.usual.getEffectiveLevel()
 
     def adjust(self) -> None:
-        """Let the logger pass what any file or the program wants. Without files, restore it."""
+        """Set the logger to the lowest level that a file or the program needs.
+
+        If no file is open, restore the logger's original configuration.
+        """
         if self.files:
             lowest = min(self.usual.getEffectiveLevel(), *(file.level for file in self.files))
             ROOT.setLevel(max(lowest, 1))  # 0 would mean the level of the root logger
@@ -60,9 +68,12 @@ class Relay(logging.Handler):
 
 @contextmanager
 def also_logging_to(file: logging.Handler) -> Iterator[None]:
-    """Give a handler all `quorumlab.*` records from its own level up, for the duration of the block."""
+    """Send all `quorumlab.*` records at or above a handler's level to it during the block."""
     with _CHANGING:
-        relay = next((each for each in ROOT.handlers if isinstance(each, Relay)), None) or Relay()
+        relay = (
+            next((handler for handler in ROOT.handlers if isinstance(handler, Relay)), None)
+            or Relay()
+        )
         relay.files.append(file)
         ROOT.addHandler(file)
         relay.adjust()

@@ -33,10 +33,10 @@ def describe_environment() -> dict[str, Any]:
 
 
 def _git_commit() -> str | None:
-    """Return the commit of the checkout that this code runs from, or None outside of one."""
+    """Return the commit of the git checkout that this code runs from, or None if there is none."""
     folder = Path(__file__).resolve().parents[2]
     if shutil.which("git") is None or not (folder / ".git").exists():
         return None
     command = ["git", "-C", str(folder), "rev-parse", "HEAD"]
-    found = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
-    return found.stdout.strip() or None
+    process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+    return process.stdout.strip() or None

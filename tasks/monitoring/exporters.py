@@ -1,9 +1,10 @@
 """Export Prometheus metrics and OpenTelemetry traces of a running experiment.
 
-Metrics are served on the loopback, or pushed to a gateway. A trace has spans for experiment, stage, batch
-and run; OpenTelemetry's own variable OTEL_EXPORTER_OTLP_ENDPOINT names its receiver.
+Metrics are served on the loopback interface, or pushed to a gateway. A trace has spans for the
+experiment and for each stage, batch and run. Traces are sent to the endpoint in OpenTelemetry's
+standard variable OTEL_EXPORTER_OTLP_ENDPOINT.
 
-`telemetry.py` decides from the settings whether they start.
+`telemetry.py` starts the exporters if the settings enable them.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ METRICS = {
 """Meaning of each metric. Names that end in `_total` are counters, the others gauges."""
 VARIABLES = ("OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
 TIMEOUT_SECONDS = 3.0
-"""Time that an experiment waits at its end for a receiver that does not answer."""
+"""How long an experiment waits at its end for a trace receiver that does not respond."""
 Row = tuple[str, Mapping[str, str], float]
 """Name of a metric, its labels, and its value."""
 
@@ -81,10 +82,14 @@ def serving(
 ) -> Iterator[None]:
     """Serve `/metrics`, `/health` and `/ready` on localhost for the duration of the block.
 
-    `health` returns the state of each component: ok, or what is wrong with it.
+    Args:
+        port: The TCP port to listen on.
+        rows: Returns the current value of each metric.
+        health: Returns the state of each component: "ok", or a description of the problem.
+        is_ready: Returns the result for `/ready`.
 
     Raises:
-        ConfigurationError: the port is taken.
+        ConfigurationError: the port is already in use.
     """
     from prometheus_client import start_http_server
 
@@ -103,9 +108,9 @@ def serving(
             components = health()
             is_ok = set(components.values()) == {"ok"}
             body = {"ok": is_ok, "status": "ok" if is_ok else "ill", "components": components}
-            return _answer(start, body, is_ok=is_ok)
+            return _json_response(start, body, is_ok=is_ok)
         if path == "/ready":
-            return _answer(start, {"ready": is_ready()}, is_ok=is_ready())
+            return _json_response(start, {"ready": is_ready()}, is_ok=is_ready())
         return metrics(environment, start)
 
     server.set_app(application)
@@ -117,7 +122,7 @@ def serving(
         thread.join()
 
 
-def _answer(start: StartResponse, body: Mapping[str, Any], *, is_ok: bool) -> list[bytes]:
+def _json_response(start: StartResponse, body: Mapping[str, Any], *, is_ok: bool) -> list[bytes]:
     status = "200 OK" if is_ok else "503 Service Unavailable"
     start(status, [("Content-Type", "application/json")])
     return [json.dumps(body).encode()]
@@ -141,7 +146,7 @@ class Traces:
         """Start the exporter if traces are enabled and an endpoint is set.
 
         Raises:
-            ConfigurationError: there is a receiver, but the exporter is not installed.
+            ConfigurationError: an endpoint is set, but the exporter is not installed.
         """
         self._provider = None
         self._context: Context | None = None
@@ -169,12 +174,12 @@ class Traces:
     def stage(self, name: str, **values: str | int) -> Iterator[None]:
         """Trace the block as the parent of all spans that any thread starts during it."""
         with self.span(name, **values) as context:
-            before = self._context
+            previous_context = self._context
             self._context = context
             try:
                 yield
             finally:
-                self._context = before
+                self._context = previous_context
 
     @contextmanager
     def span(self, name: str, **values: str | int) -> Iterator[Context | None]:
@@ -190,7 +195,8 @@ class Traces:
         try:
             yield set_span_in_context(span, context)
         except BaseException as error:
-            span.set_status(StatusCode.ERROR, type(error).__name__)  # text may have a password
+            # The message may contain a password.
+            span.set_status(StatusCode.ERROR, type(error).__name__)
             raise
         finally:
             span.end()

@@ -23,14 +23,15 @@ if TYPE_CHECKING:
 Severity = Literal["low", "medium", "high", "critical"]
 SEVERITIES: tuple[Severity, ...] = ("low", "medium", "high", "critical")
 RECEIVERS = "QUORUMLAB_ALERT_URLS"
-"""Apprise URLs of Slack, PagerDuty, mail and others. They are secrets, so they are not configuration keys."""
+"""Variable with Apprise URLs (Slack, PagerDuty, email, ...). They are secrets, so not settings."""
 REPEAT_SECONDS = 3600.0
 """Time before the same issue is reported again."""
 MIN_CALLS = 10
 """Minimum number of calls for an error rate."""
 MIN_RATES = 7
+"""Minimum number of throughput checks needed to detect a drop."""
 MAX_RATES = 12
-"""Throughput checks needed to detect a drop, and checks kept."""
+"""Number of recent throughput checks that are kept."""
 LOG = logging.getLogger("quorumlab.alerts")
 
 
@@ -108,20 +109,21 @@ class Changes:
     def since_last(
         self, operations: Mapping[str, OperationFigures], steps_per_second: float | None
     ) -> dict[str, float]:
-        """Return response time, share of errors, and drop of throughput since the previous call.
+        """Return the response time, error rate and throughput drop since the previous call.
 
-        Throughput is None while no run is executed. It has to be low for two checks in a row, and lower
-        than in each check before them, since points of a sweep differ in speed.
+        `steps_per_second` is None while no run is executing. Because the points of a sweep differ
+        in speed, a drop counts only if throughput is lower in two consecutive checks than in every
+        earlier check that is kept.
         """
         responses = [0.0]
         errors = [0.0]
-        for name, now in operations.items():
-            old = self._operations.get(name, OperationFigures(0, 0, 0, 0.0))
-            count = now.count - old.count
+        for name, current in operations.items():
+            previous = self._operations.get(name, OperationFigures(0, 0, 0, 0.0))
+            count = current.count - previous.count
             if count and name.startswith(("ledger.", "checkpoint.")):
-                responses.append((now.seconds - old.seconds) / count)
+                responses.append((current.seconds - previous.seconds) / count)
             if count >= MIN_CALLS:
-                errors.append(100 * (now.errors - old.errors) / count)
+                errors.append(100 * (current.errors - previous.errors) / count)
         self._operations = operations
         return {
             "response_seconds": max(responses),
@@ -141,13 +143,13 @@ class Changes:
 
 
 class Alerts:
-    """Reports issues, each at most once an hour, to the user and to the receivers of alerts."""
+    """Reports issues to the user and to the alert receivers, each kind at most once an hour."""
 
     def __init__(self, experiment: str, show: Callable[[str], None]) -> None:
-        """`show` shows a text to the user.
+        """Set up the receivers. `show` is called to display a message to the user.
 
         Raises:
-            ConfigurationError: the environment names a receiver that Apprise does not know.
+            ConfigurationError: the environment specifies a receiver that Apprise does not support.
         """
         self._title = f"quorumlab: {experiment}"
         self._show = show

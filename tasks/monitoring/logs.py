@@ -1,8 +1,8 @@
 """The log of a workspace: one file that the driver and its workers append to, through `logging`.
 
-Each record names its experiment, run and step. Only the driver rotates the file, and the workers
-then open the new one. A queue to one writing process would lose the last messages of a killed
-worker.
+Each record includes its experiment, run and step. Only the driver rotates the file, after which the
+workers open the new file. Sending records through a queue to a single writer process would lose the
+last messages of a killed worker.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ FILE = "quorumlab.log"
 BACKUPS = 5
 MAX_BYTES = 10 << 20
 SAMPLE = 100
-"""A message below WARNING is written 100 times, then once in 100 times."""
+"""A message below WARNING is logged the first 100 times, and then every 100th time."""
 FIELDS = ("experiment", "run", "point", "replicate", "step")
 TEXT = "%(asctime)s.%(msecs)03dZ %(levelname)-7s %(process)d %(name)s: %(message)s%(about)s"
 RENAMED = {"levelname": "level", "name": "logger", "process": "pid", "exc_info": "traceback"}
@@ -42,7 +42,7 @@ _CONTEXT: ContextVar[Mapping[str, Any]] = ContextVar("log_context", default=Mapp
 
 @contextmanager
 def about_run(spec: RunSpec, step: int | None = None) -> Iterator[None]:
-    """Add a run, and a step of it, to all records of the block in this thread."""
+    """Attach a run, and optionally a step, to all records that this thread logs in the block."""
     fields = {"run": spec.run_key[:12], "point": spec.point, "replicate": spec.replicate}
     token = _CONTEXT.set(fields | {"step": step})
     try:
@@ -52,7 +52,10 @@ def about_run(spec: RunSpec, step: int | None = None) -> Iterator[None]:
 
 
 def logged(jobs: Sequence[Job], items: Iterator[Item]) -> Iterator[Item]:
-    """Log and yield the items of jobs. Other records are attributed to the first unfinished run."""
+    """Log and yield the items that jobs produce.
+
+    Any other records logged in the meantime are attributed to the first unfinished run.
+    """
     specs = {spec.run_key: spec for spec, _ in jobs}
     unfinished = list(specs)
     while True:
@@ -70,7 +73,7 @@ def logged(jobs: Sequence[Job], items: Iterator[Item]) -> Iterator[Item]:
         if len(unfinished) > 1 and (isinstance(item, RunError) or getattr(item, "is_last", False)):
             unfinished.remove(item.run_key)
         yield item
-        del item  # its checkpoint may be large
+        del item  # the item's checkpoint may be large
 
 
 class LogTarget(Frozen):
@@ -78,7 +81,7 @@ class LogTarget(Frozen):
 
     settings: LoggingConfig
     folder: Path
-    """Folder of the file: `logs` of the workspace."""
+    """The folder of the log file: `logs` in the workspace."""
     experiment: str
 
 
@@ -97,12 +100,12 @@ class LogFile(RotatingFileHandler, WatchedFileHandler):
             super().emit(record)
 
     def format(self, record: logging.LogRecord) -> str:
-        """Return the record without the passwords in addresses."""
+        """Format a record, with passwords in URLs masked."""
         return PASSWORD.sub(r"\1:***@", super().format(record))
 
 
 class RecordFilter(logging.Filter):
-    """Adds its context to each record, and lets only a sample of frequent messages pass."""
+    """Adds the experiment and run to each record, and keeps only a sample of frequent messages."""
 
     def __init__(self, experiment: str) -> None:
         super().__init__()

@@ -1,7 +1,7 @@
-"""Runs under a profiler: time (pyinstrument), memory (memray), or growth of memory (tracemalloc).
+"""Profile runs for time (pyinstrument), memory (memray), or memory growth (tracemalloc).
 
-Reports travel with the segments, as attachments, because a run may be executed on another machine. Its results
-are those of a run without a profiler.
+Reports are sent with the segments as attachments, because a run may execute on another machine.
+Profiling does not change a run's results.
 """
 
 from __future__ import annotations
@@ -62,7 +62,14 @@ def simulate_with_profilers(
     clock: Callable[[], float] = time.monotonic,
     watch: Watch | None = None,
 ) -> Generator[Item]:
-    """Yield the segments of jobs, and the reports of those that ask for a profiler."""
+    """Yield the segments of jobs, and the profiler reports of the jobs that request them.
+
+    Args:
+        jobs: The runs to simulate.
+        open_remote: Creates an object in another process, for partitioned simulations.
+        clock: Returns the current time in seconds. It may raise `Interrupted`.
+        watch: Tracks which runs are executing. Runs that it left to other workers are skipped.
+    """
     for kind, group in groupby(jobs, key=lambda job: job[0].profile):
         part = list(group)
         items = logged(part, simulate_jobs(part, open_remote, clock, watch))
@@ -70,7 +77,7 @@ def simulate_with_profilers(
 
 
 def profile_time(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
-    """Yield the items of a run, and pyinstrument's reports as a page and as text."""
+    """Yield the items of a run, and pyinstrument's reports as HTML and as text."""
     from pyinstrument import Profiler
 
     profiler = Profiler(interval=INTERVAL_SECONDS, async_mode="disabled")

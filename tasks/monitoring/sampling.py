@@ -37,15 +37,18 @@ RUNS = "finished_runs"
 MAX_WAIT_SECONDS = 5.0
 """Timeout for a sample, for example if Ray does not respond."""
 MIN_RATE_SECONDS = 0.05
-"""Shorter intervals are too coarse for a rate of processor time."""
+"""Minimum interval for a CPU usage rate. Shorter intervals are too imprecise."""
 OUTSIDE_WORKERS = set[psutil.Process]()
-"""Processes that work only for this one, and count as its children: those of a shared Ray."""
+"""Processes of a shared Ray instance that work only for this process, and count as its children."""
 Resources = Mapping[str, float]
-"""One measurement: `time` in milliseconds since 1970, `seconds` since the first sample, resources."""
+"""One sample: `time` in ms since 1970, `seconds` since the first sample, and the usage values."""
 
 
 class ResourceUsage:
-    """Usage of this process, its descendants and its share of the machine; rates are since the previous call."""
+    """Measures the resource usage of this process, its descendants and its share of the machine.
+
+    Rates cover the time since the previous call.
+    """
 
     def __init__(self) -> None:
         self._root = psutil.Process()
@@ -59,16 +62,16 @@ class ResourceUsage:
         """Return the current usage. Shared memory is counted once per process."""
         processes = self._processes()
         driver, *workers = (rss for rss, _ in processes.values())
-        (used, most) = memory_use()
+        (used, limit) = memory_use()
         disk = psutil.disk_usage(os.sep)
         return {
             "process_tree_rss_megabytes": driver + sum(workers),
             "driver_rss_megabytes": driver,
             "workers_rss_megabytes": sum(workers),
             "process_tree_processes": float(len(processes)),
-            **_handles(processes),
+            **_count_handles(processes),
             "system_memory_usage_megabytes": used / MEGABYTE,
-            "system_memory_usage_percentage": 100 * used / most,
+            "system_memory_usage_percentage": 100 * used / limit,
             "disk_usage_megabytes": disk.used / MEGABYTE,
             "disk_usage_percentage": float(disk.percent),
             "disk_available_megabytes": disk.free / MEGABYTE,
@@ -77,29 +80,39 @@ class ResourceUsage:
         }
 
     def _rates(self, spent: dict[psutil.Process, float]) -> dict[str, float]:
-        """Return CPU percentages: of one processor for this process tree, otherwise of those allowed."""
+        """Return CPU usage percentages.
+
+        The process tree's value is relative to one processor. The other values are relative to all
+        processors that this process may use.
+        """
         now = time.monotonic()
         (busy, total) = _machine_seconds()
         seconds = now - self._clock
         all_seconds = total - self._machine[1]
         if min(seconds, all_seconds) < MIN_RATE_SECONDS:
             return {}
-        ours = sum(max(0.0, cpu - self._spent.get(process, 0.0)) for process, cpu in spent.items())
-        # A parent has taken over all the seconds of an ended child, also those that were counted.
-        ours = max(0.0, ours - sum(map(self._spent.__getitem__, self._taken_over(spent))))
-        used = busy - self._machine[0]
+        tree_seconds = sum(
+            max(0.0, cpu - self._spent.get(process, 0.0)) for process, cpu in spent.items()
+        )
+        # A parent inherits all the CPU time of an exited child, including time already counted.
+        tree_seconds = max(
+            0.0, tree_seconds - sum(map(self._spent.__getitem__, self._exited_descendants(spent)))
+        )
+        machine_seconds = busy - self._machine[0]
         self._clock = now
         self._machine = (busy, total)
         self._spent = spent
         self._parents = _parents_of(spent)
         return {
-            "process_tree_cpu_percentage": 100 * ours / seconds,
-            "cpu_utilization_percentage": min(100.0, 100 * used / all_seconds),
-            "other_programs_cpu_percentage": max(0.0, 100 * (used - ours) / all_seconds),
+            "process_tree_cpu_percentage": 100 * tree_seconds / seconds,
+            "cpu_utilization_percentage": min(100.0, 100 * machine_seconds / all_seconds),
+            "other_programs_cpu_percentage": max(
+                0.0, 100 * (machine_seconds - tree_seconds) / all_seconds
+            ),
         }
 
-    def _taken_over(self, living: Iterable[psutil.Process]) -> Iterator[psutil.Process]:
-        """Yield the processes that have ended since the last sample, below one that still lives."""
+    def _exited_descendants(self, living: Iterable[psutil.Process]) -> Iterator[psutil.Process]:
+        """Yield the processes that exited since the last sample and have a living ancestor."""
         pids = {process.pid for process in living}
         for process in self._spent:
             pid = process.pid
@@ -109,56 +122,63 @@ class ResourceUsage:
                 yield process
 
     def _processes(self) -> dict[psutil.Process, tuple[float, float]]:
-        """Return resident megabytes and processor seconds of each process, this one first.
+        """Return the resident megabytes and CPU seconds of each process, this process first.
 
-        The seconds include those of its children that have ended. Most forks of short runs begin and
-        end between two samples.
+        The seconds include those of exited children, because most forks for short runs start and
+        exit between two samples.
         """
-        found = {}
+        usage = {}
         family = list[psutil.Process]()
         for root in (self._root, *OUTSIDE_WORKERS):
-            with suppress(psutil.Error):  # it has ended
+            with suppress(psutil.Error):  # the process has exited
                 family += [root, *root.children(recursive=True)]
         for process in family:
-            with suppress(psutil.Error):  # it has ended
+            with suppress(psutil.Error):  # the process has exited
                 times = process.cpu_times()
                 rss = process.memory_info().rss / MEGABYTE
-                ended = times.children_user + times.children_system
-                found[process] = rss, float(times.user + times.system + ended)
-        return found
+                children_seconds = times.children_user + times.children_system
+                usage[process] = rss, float(times.user + times.system + children_seconds)
+        return usage
 
 
 def _parents_of(processes: Iterable[psutil.Process]) -> dict[int, int]:
-    """Return the ID of each process's parent, by its own."""
+    """Return a mapping from each process ID to its parent's process ID."""
     parents = {}
     for process in processes:
-        with suppress(psutil.Error):  # it has ended
+        with suppress(psutil.Error):  # the process has exited
             parents[process.pid] = process.ppid()
     return parents
 
 
-def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
+def _count_handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
     """Return how many threads and open files the processes have."""
     threads = 0.0
     files = 0.0
     for process in processes:
-        with suppress(psutil.Error):  # it has ended
+        with suppress(psutil.Error):  # the process has exited
             threads += process.num_threads()
             files += process.num_fds()
     return {"process_tree_threads": threads, "process_tree_open_files": files}
 
 
 def _machine_seconds() -> tuple[float, float]:
-    """Return the busy and total seconds of the processors that we may use. Other jobs have the rest."""
-    every = psutil.cpu_times(percpu=True)
+    """Return the busy and total seconds of the processors that this process may use.
+
+    The remaining processors belong to other jobs.
+    """
+    all_times = psutil.cpu_times(percpu=True)
     allowed = allowed_processors()
-    ours = [times for number, times in enumerate(every) if number in allowed] or every
-    total = sum(sum(times[:8]) for times in ours)  # guest time is already included in user time
-    return total - sum(times.idle + getattr(times, "iowait", 0.0) for times in ours), total
+    allowed_times = [
+        times for number, times in enumerate(all_times) if number in allowed
+    ] or all_times
+    total = sum(
+        sum(times[:8]) for times in allowed_times
+    )  # guest time is already included in user time
+    return total - sum(times.idle + getattr(times, "iowait", 0.0) for times in allowed_times), total
 
 
 def _traffic() -> dict[str, float]:
-    """Return the machine's counters of network and disk; a container may have none."""
+    """Return the machine's network and disk counters, or 0 where missing, as in some containers."""
     network = psutil.net_io_counters()
     disk = psutil.disk_io_counters()
     return {
@@ -188,14 +208,14 @@ def resource_samples(
     def take() -> None:
         nonlocal began
         if not lock.acquire(timeout=MAX_WAIT_SECONDS):
-            return  # another thread waits for a service that does not answer
+            return  # another thread is waiting for an unresponsive service
         try:
             values = {k: round(v, 3) for k, v in {**usage.read(), **more()}.items()}
             now = time.time_ns() // 1_000_000
             began = began or now
             keep({"time": now, "seconds": (now - began) / 1e3, **values})
         except (psutil.Error, OSError) as error:
-            LOG.debug("no sample of resources: %s", error)
+            LOG.debug("cannot sample resource usage: %s", error)
         finally:
             lock.release()
 
@@ -220,13 +240,13 @@ def append_entry(folder: Path, entry: Mapping[str, Any]) -> None:
         with (folder / FILE).open("a", encoding="utf-8") as file:
             file.write(json.dumps(entry, separators=(",", ":")) + "\n")
     except OSError as error:
-        LOG.info("no sample in %s: %s", folder / FILE, error)
+        LOG.info("cannot write a sample to %s: %s", folder / FILE, error)
 
 
 def read_resources(folder: Path) -> pd.DataFrame:
-    """Return the samples of all commands on an experiment, oldest first; empty without any.
+    """Return the samples from all commands on an experiment, oldest first. May be empty.
 
-    Columns are `time` (UTC), `seconds` since the command began, and the figures.
+    The columns are `time` (UTC), `seconds` since the command began, and the measured values.
     """
     import pandas as pd
 
@@ -240,12 +260,12 @@ def read_issues(folder: Path) -> list[tuple[float, Issue]]:
     """Return (Unix time, issue) for issues that are not yet in summary.json, newest first."""
     summary = folder / "summary.json"
     written_ms = summary.stat().st_mtime * 1e3 if summary.exists() else 0.0
-    found = [
+    issues = [
         (entry[TIME] / 1e3, Issue(**entry[ISSUE]))
         for entry in _entries(folder)
         if ISSUE in entry and entry[TIME] > written_ms
     ]
-    return found[::-1]
+    return issues[::-1]
 
 
 def _entries(folder: Path) -> Iterator[dict[str, Any]]:

@@ -1,4 +1,7 @@
-"""Measurements of a running experiment: operations, resources, issues, traces. They never change or stop it."""
+"""Measure a running experiment: its operations, resources, issues and traces.
+
+The measurements never change or stop the experiment.
+"""
 
 from __future__ import annotations
 
@@ -53,10 +56,20 @@ class Telemetry:
         folder: Path,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """`show` displays an issue to the user. The history is written to `folder`.
+        """Set up the measurements.
+
+        Args:
+            experiment: The experiment's name.
+            monitoring: The settings for sampling and exporting.
+            alerts: The limits above which an issue is reported.
+            operations: The counts and durations of operations.
+            show: Displays an issue to the user.
+            folder: The folder to which the history of samples and issues is written.
+            clock: Returns a monotonic time in seconds.
 
         Raises:
-            ConfigurationError: the environment names a receiver of alerts or traces that cannot be used.
+            ConfigurationError: the environment specifies an alert or trace receiver that cannot be
+                used.
         """
         self.experiment = experiment
         self.operations = operations
@@ -79,7 +92,7 @@ class Telemetry:
         self._checked = self._progressed = clock()
         self._checked_steps = 0
         self._compiled: float | None = None
-        """When a worker last reported that it compiles the model."""
+        """The time at which a worker last reported that it was compiling the model."""
         self._seconds: defaultdict[str, float] = defaultdict(float)
         self._lock = threading.Lock()
 
@@ -88,7 +101,7 @@ class Telemetry:
         """Serve metrics and trace the experiment during the block. `values` are span attributes.
 
         Raises:
-            ConfigurationError: the port of the metrics is taken.
+            ConfigurationError: the port for the metrics is already in use.
         """
         port = self._monitoring.port
         gateway = os.environ.get(PUSH_GATEWAY)
@@ -122,7 +135,7 @@ class Telemetry:
     def watching(
         self, figures: Callable[[], Mapping[str, float]], queue: Callable[[], QueueCounts]
     ) -> Iterator[None]:
-        """Add an executor's figures to the samples during the block, and export a queue's counts."""
+        """Add an executor's values to the samples during the block, and export a queue's counts."""
         self._more = figures
         self._queue_counts = queue
         try:
@@ -135,15 +148,15 @@ class Telemetry:
         self.runs["planned"] = n_runs
 
     def _keep(self, sample: Resources) -> None:
-        """Write a sample into the history, and check for issues when it is time."""
+        """Append a sample to the history, and check for issues if a check is due."""
         self.samples.append(sample)
         append_entry(self._folder, sample)
         is_due = self._clock() - self._checked >= CHECK_SAMPLES * self._monitoring.every_seconds
         if is_due and self._limits.enabled:
             for issue in self._alerts.report(self.check(), self._clock()):
-                found = asdict(issue)
-                self.issues.append({"after_seconds": sample["seconds"], **found})
-                append_entry(self._folder, {TIME: sample[TIME], ISSUE: found})
+                fields = asdict(issue)
+                self.issues.append({"after_seconds": sample["seconds"], **fields})
+                append_entry(self._folder, {TIME: sample[TIME], ISSUE: fields})
 
     def check(self) -> list[Issue]:
         """Return the issues since the last check."""
@@ -165,8 +178,8 @@ class Telemetry:
         return find_issues(figures, self._limits)
 
     def _is_executing(self) -> bool:
-        found = self.operations.figures().get(BATCH)
-        return found is not None and found.in_flight > 0
+        batch_figures = self.operations.figures().get(BATCH)
+        return batch_figures is not None and batch_figures.in_flight > 0
 
     def _idle_seconds(self) -> float:
         return self._clock() - self._progressed if self._is_executing() else 0.0
@@ -179,7 +192,7 @@ class Telemetry:
 
     @contextmanager
     def batch(self, index: int, runs: int) -> Iterator[object]:
-        """Time a batch; return the trace context of its runs."""
+        """Time a batch, and yield the trace context for its runs."""
         self._progressed = self._clock()
         with (
             self.operations.timed(BATCH),
@@ -205,7 +218,10 @@ class Telemetry:
             self._traces.run(batch, segment.run_key, total)
 
     def compiling(self) -> bool:
-        """Count a worker's compiling as progress, and not as slow steps. Return whether it is the first."""
+        """Record that a worker is compiling. Return whether this is the first such report.
+
+        Compilation counts as progress, and does not count as slow steps.
+        """
         with self._lock:
             is_first = self._compiled is None
             self._compiled = self._progressed = self._clock()
@@ -219,7 +235,7 @@ class Telemetry:
             self.operations.record("run", 0.0, failed=True)
 
     def health(self) -> dict[str, str]:
-        """Return the state of each component: ok, or what is wrong."""
+        """Return the state of each component: "ok", or a description of the problem."""
         commits = self.operations.figures().get("ledger.commit")
         n_failed = commits.errors if commits else 0
         idle = self._idle_seconds()
@@ -231,19 +247,19 @@ class Telemetry:
 
     def metrics(self) -> Iterator[Row]:
         """Yield the values of all metrics, see `exporters.METRICS`."""
-        about = {"experiment": self.experiment, "version": version("quorumlab")}
-        yield "quorumlab_experiment_info", about, 1.0
+        labels = {"experiment": self.experiment, "version": version("quorumlab")}
+        yield "quorumlab_experiment_info", labels, 1.0
         yield "quorumlab_steps_total", {}, self.steps
         yield "quorumlab_node_steps_total", {}, self.node_steps
         for state, n in self.runs.items():
             yield "quorumlab_runs", {"state": state}, n
-        for name, found in self.operations.figures().items():
+        for name, figures in self.operations.figures().items():
             label = {"operation": name}
-            yield "quorumlab_operations_total", label, found.count
-            yield "quorumlab_operation_busy_seconds_total", label, found.seconds
-            yield "quorumlab_operation_errors_total", label, found.errors
-            yield "quorumlab_operation_in_flight", label, found.in_flight
-            quantiles = {"0.5": found.p50, "0.95": found.p95, "0.99": found.p99}
+            yield "quorumlab_operations_total", label, figures.count
+            yield "quorumlab_operation_busy_seconds_total", label, figures.seconds
+            yield "quorumlab_operation_errors_total", label, figures.errors
+            yield "quorumlab_operation_in_flight", label, figures.in_flight
+            quantiles = {"0.5": figures.p50, "0.95": figures.p95, "0.99": figures.p99}
             for quantile, seconds in quantiles.items():
                 if seconds is not None:
                     yield "quorumlab_operation_seconds", {**label, "quantile": quantile}, seconds

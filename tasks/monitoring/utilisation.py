@@ -18,8 +18,9 @@ from typing import Any
 from quorumlab.sim_core.ledger.operations import Operations
 
 MIN_SHARE = 0.1
+"""Minimum share of the time that workers must have waited for advice to be given."""
 MIN_SECONDS = 10.0
-"""Minimum share and duration of waiting that lead to advice."""
+"""Minimum waiting time, averaged over the workers, for advice to be given."""
 LITTLE = "there is little to gain"
 ADVICE = {
     "start": "start-up took most of the rest: try more runs at once, or executor=processes",
@@ -33,13 +34,13 @@ class WorkerId:
     """A worker process."""
 
     node: str
-    """The host's name. On a Ray cluster, the node's id follows, since a host may have several nodes."""
+    """The host name. On a Ray cluster the node ID follows, as a host may have several nodes."""
     pid: int
 
 
 @dataclass(frozen=True)
 class BatchExecution:
-    """A batch at a worker, from its first step until its last, or until the worker died."""
+    """A batch's execution on a worker, from its first step to its last or to the worker's death."""
 
     batch: int
     runs: int
@@ -50,7 +51,7 @@ class BatchExecution:
 
 @dataclass(frozen=True)
 class Utilisation:
-    """How busy workers were. Shares are of the time of all workers until the last batch ended."""
+    """Worker utilisation. Shares are fractions of all workers' time until the last batch ended."""
 
     workers: int
     nodes: dict[str, float]
@@ -66,7 +67,7 @@ class Utilisation:
     advice: str
 
     def __str__(self) -> str:
-        """Return it as a sentence."""
+        """Return the utilisation as a sentence."""
         workers = "1 worker" if self.workers == 1 else f"{self.workers} workers"
         where = f" on {len(self.nodes)} nodes" if len(self.nodes) > 1 else ""
         return (
@@ -80,11 +81,11 @@ class Occupancy:
     def __init__(
         self, clock: Callable[[], float] = time.monotonic, operations: Operations | None = None
     ) -> None:
-        """Begin now; how long batches wait for a worker is timed as `executor.wait`."""
+        """Start the clock. The time that batches wait for a worker is timed as `executor.wait`."""
         self._clock = clock
         self._began = clock()
         self._operations = operations or Operations()
-        self._stays: list[BatchExecution] = []
+        self._executions: list[BatchExecution] = []
 
     @contextmanager
     def batch(self, index: int, runs: int) -> Iterator[Callable[[WorkerId], None]]:
@@ -101,56 +102,61 @@ class Occupancy:
             yield placed
         finally:
             ended = self._clock() - self._began
-            self._stays.extend(BatchExecution(index, runs, *at, ended) for at in begun)
+            self._executions.extend(BatchExecution(index, runs, *start, ended) for start in begun)
 
     def stays(self) -> list[BatchExecution]:
         """Return the finished executions, ordered by start time.
 
-        A worker that has another batch is done with the one before, whose last rows may still be on
-        their way into the ledger.
+        An execution is cut off when its worker starts the next batch, even though its last rows may
+        not have reached the ledger yet.
         """
-        found = sorted(self._stays, key=lambda stay: (stay.began, stay.batch))
-        next_at: dict[WorkerId, float] = {}
+        executions = sorted(
+            self._executions, key=lambda execution: (execution.began, execution.batch)
+        )
+        next_start: dict[WorkerId, float] = {}
         clipped = []
-        for stay in reversed(found):
-            ended = min(stay.ended, next_at.get(stay.place, stay.ended))
-            clipped.append(replace(stay, ended=ended))
-            next_at[stay.place] = stay.began
+        for execution in reversed(executions):
+            ended = min(execution.ended, next_start.get(execution.place, execution.ended))
+            clipped.append(replace(execution, ended=ended))
+            next_start[execution.place] = execution.began
         return clipped[::-1]
 
     def utilisation(self) -> Utilisation | None:
-        """Return how busy workers were until the last batch ended; None without any."""
-        stays = self.stays()
-        return summarised(stays) if stays else None
+        """Return the utilisation until the last batch ended, or None if no batch was executed."""
+        executions = self.stays()
+        return summarised(executions) if executions else None
 
 
 def here() -> WorkerId:
-    """Return the id of this process."""
+    """Return the `WorkerId` of this process."""
     return WorkerId(platform.node() or "localhost", os.getpid())
 
 
-def _seats(stays: Sequence[BatchExecution]) -> dict[WorkerId, WorkerId]:
-    """Return each worker's first predecessor, or itself. A replacement is no further worker.
+def _worker_slots(executions: Sequence[BatchExecution]) -> dict[WorkerId, WorkerId]:
+    """Map each worker to the first worker of its slot, so that replacements are not counted.
 
     >>> dead, new = WorkerId("a", 1), WorkerId("a", 2)
-    >>> _seats([BatchExecution(0, 1, dead, 0.0, 4.0), BatchExecution(1, 1, new, 5.0, 9.0)])[new].pid
+    >>> batches = [BatchExecution(0, 1, dead, 0.0, 4.0), BatchExecution(1, 1, new, 5.0, 9.0)]
+    >>> _worker_slots(batches)[new].pid
     1
     """
-    ends = {stay.place: stay.ended for stay in stays}
-    seats: dict[WorkerId, WorkerId] = {}
+    ends = {execution.place: execution.ended for execution in executions}
+    slots: dict[WorkerId, WorkerId] = {}
     free_from: dict[WorkerId, float] = {}
-    for stay in stays:
-        if stay.place not in seats:
+    for execution in executions:
+        if execution.place not in slots:
             free = (
-                s for s, at in free_from.items() if s.node == stay.place.node and at <= stay.began
+                s
+                for s, free_time in free_from.items()
+                if s.node == execution.place.node and free_time <= execution.began
             )
-            seats[stay.place] = next(free, stay.place)
-            free_from[seats[stay.place]] = ends[stay.place]
-    return seats
+            slots[execution.place] = next(free, execution.place)
+            free_from[slots[execution.place]] = ends[execution.place]
+    return slots
 
 
 def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
-    """Return how busy workers were, and what would help.
+    """Return the workers' utilisation, with advice on how to improve it.
 
     >>> one, two = WorkerId("a", 1), WorkerId("a", 2)
     >>> str(summarised([BatchExecution(0, 5, one, 0.0, 100.0), BatchExecution(1, 5, two, 0.0, 40.0)]))
@@ -159,11 +165,11 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
     first = dict[WorkerId, float]()
     last = dict[WorkerId, float]()
     nodes: dict[str, float] = defaultdict(float)
-    seats = _seats(stays)
-    for stay in stays:  # in the order of their beginning
-        first.setdefault(seats[stay.place], stay.began)
-        last[seats[stay.place]] = stay.ended
-        nodes[stay.place.node] += stay.ended - stay.began
+    slots = _worker_slots(stays)
+    for execution in stays:  # ordered by start time
+        first.setdefault(slots[execution.place], execution.began)
+        last[slots[execution.place]] = execution.ended
+        nodes[execution.place.node] += execution.ended - execution.began
     end = max(last.values())
     total = len(first) * end or 1.0
     busy = sum(nodes.values()) / total
@@ -186,7 +192,10 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
 
 def trace(stays: Sequence[BatchExecution]) -> str:
     """Return the executions as a trace for Perfetto or Chrome, in microseconds."""
-    nodes = {name: n for n, name in enumerate(dict.fromkeys(stay.place.node for stay in stays), 1)}
+    nodes = {
+        name: n
+        for n, name in enumerate(dict.fromkeys(execution.place.node for execution in stays), 1)
+    }
     events: list[dict[str, Any]] = [
         {"ph": "M", "name": "process_name", "pid": number, "args": {"name": name}}
         for name, number in nodes.items()
@@ -195,13 +204,13 @@ def trace(stays: Sequence[BatchExecution]) -> str:
         {
             "ph": "X",
             "cat": "simulate",
-            "name": f"batch {stay.batch}",
-            "pid": nodes[stay.place.node],
-            "tid": stay.place.pid,
-            "ts": round(stay.began * 1e6),
-            "dur": round((stay.ended - stay.began) * 1e6),
-            "args": {"runs": stay.runs},
+            "name": f"batch {execution.batch}",
+            "pid": nodes[execution.place.node],
+            "tid": execution.place.pid,
+            "ts": round(execution.began * 1e6),
+            "dur": round((execution.ended - execution.began) * 1e6),
+            "args": {"runs": execution.runs},
         }
-        for stay in stays
+        for execution in stays
     ]
     return json.dumps({"traceEvents": events, "displayTimeUnit": "ms"}, indent=1) + "\n"

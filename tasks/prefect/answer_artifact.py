@@ -1,10 +1,11 @@
-"""The one artifact that the page of a finished flow run lists: its answer.
+"""Show the answer as the only artifact listed on the page of a finished flow run.
 
-Prefect lists a flow run's artifacts in the order of their random ids, and a click on one with a key
-opens the history of that key over all flow runs. So the answer has no key, and is listed alone.
+Prefect lists a flow run's artifacts in the order of their random IDs, and clicking an artifact that
+has a key opens the history of that key across all flow runs. The answer therefore has no key, and
+is the only artifact listed.
 
-Programs look artifacts up by key, as in `Artifact.get("verdicts")`. These have Prefect's type `result`,
-which its pages do not list.
+Programs look up artifacts by key, as in `Artifact.get("verdicts")`. Those artifacts have Prefect's
+type `result`, which the UI does not list.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from prefect.runtime import flow_run
 PROGRESS = "progress"
 """The key and the type of the progress bar."""
 ANSWER = {"quorumlab": "answer"}
-"""The metadata that tells the answer from artifacts of the user's code."""
+"""Metadata that distinguishes the answer from artifacts created by the user's code."""
 RULE = "\n\n---\n\n"
 
 
@@ -28,7 +29,7 @@ def keep_for_programs(key: str, data: Any, description: str | None = None) -> No
     """Store data under a key, without listing it on the page of the current flow run.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     with get_client(sync_client=True) as client:
         _create(client, type="result", key=key, data=data, description=description)
@@ -38,7 +39,7 @@ def show_answer(text: str, description: str) -> None:
     """Show Markdown as the answer of the current flow run, in place of its progress bar.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     with get_client(sync_client=True) as client:
         earlier = _listed(client)
@@ -47,40 +48,46 @@ def show_answer(text: str, description: str) -> None:
 
 
 def show_above_answer(text: str, description: str) -> None:
-    """Put a verdict on an experiment above its answer, if there is one. It replaces an earlier verdict.
+    """Show a verdict above the experiment's answer, if any, replacing any earlier verdict.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     with get_client(sync_client=True) as client:
-        answers = [str(each.data) for each in _listed(client) if each.metadata_ == ANSWER]
+        answers = [
+            str(artifact.data) for artifact in _listed(client) if artifact.metadata_ == ANSWER
+        ]
     below = [answer.rpartition(RULE)[2] for answer in answers]
     show_answer(RULE.join([text, *below]), description)
 
 
 def clear_page() -> None:
-    """Take the answer and the progress bar of an earlier try off the page of the current flow run.
+    """Remove an earlier attempt's answer and progress bar from the current flow run's page.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     with get_client(sync_client=True) as client:
         _unlist(client, _listed(client))
 
 
 def _listed(client: SyncPrefectClient) -> list[Artifact]:
-    wanted = {"flow_run_id": {"any_": [flow_run.id]}, "type": {"any_": ["markdown", PROGRESS]}}
-    found = client.read_artifacts(artifact_filter=ArtifactFilter.model_validate(wanted))
-    return [each for each in found if each.metadata_ == ANSWER or each.key == PROGRESS]
+    criteria = {"flow_run_id": {"any_": [flow_run.id]}, "type": {"any_": ["markdown", PROGRESS]}}
+    artifacts = client.read_artifacts(artifact_filter=ArtifactFilter.model_validate(criteria))
+    return [
+        artifact
+        for artifact in artifacts
+        if artifact.metadata_ == ANSWER or artifact.key == PROGRESS
+    ]
 
 
 def _unlist(client: SyncPrefectClient, artifacts: list[Artifact]) -> None:
-    for each in artifacts:
-        if each.key is not None:  # Prefect cannot change the type of an artifact
+    for artifact in artifacts:
+        if artifact.key is not None:  # Prefect cannot change the type of an artifact
             _create(
-                client, type="result", **each.model_dump(include={"key", "data", "description"})
+                client, type="result", **artifact.model_dump(include={"key", "data", "description"})
             )
-        client.delete_artifact(each.id)
+        client.delete_artifact(artifact.id)
 
 
 def _create(client: SyncPrefectClient, **fields: Any) -> None:

@@ -37,14 +37,15 @@ MAX_FIGURE_BYTES = 500_000
 MAX_SENTENCES = 20
 MAX_PROBLEMS = 200
 MAX_COLUMNS = 4
-"""Points with a column each in the table of results; more points have a row each."""
+"""Maximum number of points shown as columns in the results table. More are shown as rows."""
 MIN_LINE_SECONDS = 10.0
+"""Minimum time between two progress lines in the log."""
 MAX_LINE_SECONDS = 600.0
-"""The shortest and the longest time between two lines about the progress in the log."""
+"""Maximum time between two progress lines in the log."""
 MAX_ROWS = 50
-"""Rows of a table in the answer."""
+"""Maximum number of rows in a table in the answer."""
 TOO_WIDE = ("in words", "variance saved")
-"""Columns of the verdicts for which the answer has no room."""
+"""Columns of the verdict table that are omitted from the answer for lack of space."""
 MAX_EXECUTING = 20
 
 
@@ -65,18 +66,22 @@ class ProgressArtifact:
         self._thread.start()
 
     def show(self, done_steps: int, total_steps: int | None = None) -> None:
-        """Show how many steps are committed. A further round brings a new total."""
+        """Show the number of committed steps. A new round may pass a new total."""
         self._total = total_steps or self._total
         self._percent = float(100 * min(done_steps, self._total) // self._total)
-        if done_steps and not self._has_steps:  # the first steps get a line in the log at once
+        if done_steps and not self._has_steps:  # log the first steps immediately
             self._has_steps = True
             self._next_line = 0.0
 
     def describe(self, activity: Activity, n_failed: int) -> None:
-        """Say what is executing: beside the bar, and now and then in the log, which the page opens with."""
+        """Show the executing runs next to the bar, and log a summary periodically.
+
+        The log is the first tab that the flow run's page shows.
+        """
         summary = f"{n_failed:,} failed, {activity}" if n_failed else str(activity)
         runs = (
-            f"run {each.run_keys[0][:12]} {each}" for each in activity.executing[:MAX_EXECUTING]
+            f"run {execution.run_keys[0][:12]} {execution}"
+            for execution in activity.executing[:MAX_EXECUTING]
         )
         self._description = "\n".join([summary, "", *(f"- {for_markdown(run)}" for run in runs)])
         if (seconds := time.monotonic() - self._began) >= self._next_line:
@@ -112,12 +117,13 @@ class ProgressArtifact:
 
 
 def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | None = None) -> None:
-    """Show the answer in the flow run's log, which its page opens with, and as its artifact.
+    """Show the answer in the flow run's log, which its page shows first, and as an artifact.
 
-    The artifact also has the tables, and `links` by their titles. Programs find each part under a key.
+    The artifact also contains the tables and `links`, which maps titles to URLs. Each part is also
+    stored under a key, for programs to read.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     name = outcome.name
     counts = outcome.counts
@@ -130,22 +136,22 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
         headline = for_markdown(next(iter(answer.texts), count))
         best = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
         keep_for_programs("best", best, f"{name}: {headline}")
-    found = findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome))
+    findings_markdown = findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome))
     if warnings:
-        text = "\n".join(["# Warnings", *(f"- {for_markdown(each)}" for each in warnings)])
-        keep_for_programs("warnings", text, f"{name}: doubts about the results")
+        text = "\n".join(["# Warnings", *(f"- {for_markdown(warning)}" for warning in warnings)])
+        keep_for_programs("warnings", text, f"{name}: warnings about the results")
     if outcome.effort.executor:
         count += f". Simulated by {outcome.effort.executor}"
-    parts = [f"# {name}", f"{count}.", found, *_further_figures(outcome)]
+    parts = [f"# {name}", f"{count}.", findings_markdown, *_further_figures(outcome)]
     if lost := [record for record in outcome.results.records if record.state != "finished"]:
         problems = _problems(lost[:MAX_PROBLEMS])
         text = "\n".join(["# Runs without a result", *problems])
         keep_for_programs("problems", text, "Runs that did not finish")
         parts += ["## Runs without a result", "\n".join(problems[:MAX_SENTENCES])]
         parts += _left_out(len(lost) - MAX_SENTENCES)
-    more = [f"- [{title}]({address})" for title, address in (links or {}).items()]
-    more.append(f"- `experiments/{name}/report.html` in the workspace")
-    parts.append("\n".join(more))
+    link_lines = [f"- [{title}]({address})" for title, address in (links or {}).items()]
+    link_lines.append(f"- `experiments/{name}/report.html` in the workspace")
+    parts.append("\n".join(link_lines))
     keep_for_programs("summary", "\n\n".join(filter(None, parts)))
     for key, title, rows in _tables(outcome.conclusion):
         keep_for_programs(key, json.dumps(rows), f"{name}: {title}")
@@ -155,30 +161,33 @@ def show_outcome(outcome: Outcome, log: Log = LOG, links: Mapping[str, str] | No
 
 
 def inline_figure(outcome: Outcome) -> str:
-    """Return the answer's picture as an address that holds it, since Prefect serves no files."""
-    return "" if outcome.figure is None else _as_address(outcome.figure)
+    """Return the answer's chart as a data URL, because Prefect does not serve files."""
+    return "" if outcome.figure is None else _as_data_url(outcome.figure)
 
 
-def _as_address(picture: Path) -> str:
+def _as_data_url(picture: Path) -> str:
     if not picture.is_file() or picture.stat().st_size > MAX_FIGURE_BYTES:
         return ""
     return f"data:image/png;base64,{base64.b64encode(picture.read_bytes()).decode()}"
 
 
 def _further_figures(outcome: Outcome) -> Iterator[str]:
-    """Yield the first figures of a study besides that of its answer. Prefect stores an artifact whole."""
+    """Yield Markdown for the first few figures of a study, other than the answer's figure.
+
+    The number is limited because Prefect stores the whole artifact, including its images.
+    """
     for name in outcome.conclusion.figure_files[1:MAX_FIGURES] if outcome.folder else ():
-        address = _as_address(Path(outcome.folder or "", name))
+        address = _as_data_url(Path(outcome.folder or "", name))
         if address:
             yield f"![{for_markdown(Path(name).stem)}]({address})"
 
 
-def _tables(found: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
+def _tables(findings: Findings) -> Iterator[tuple[str, str, list[dict[str, str]]]]:
     """Yield the key, the title and the rows of each table, in Markdown."""
-    for number, table in enumerate(found.overview, 1):
+    for number, table in enumerate(findings.overview, 1):
         key = "results" if number == 1 else f"results-{number}"
         yield key, for_markdown(table.title), _as_markdown(table_rows(table))
-    comparison = found.comparison
+    comparison = findings.comparison
     if comparison is not None and comparison.comparisons:
         title = f"points compared with {for_markdown(comparison.baseline)}"
         yield "verdicts", title, _as_markdown(verdict_rows(comparison.of_outcomes))
@@ -210,12 +219,15 @@ def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
 
 
 def table_rows(table: ReportTable) -> list[dict[str, str]]:
-    """Return a table's cells by heading. Prefect's page has room for about five columns of figures."""
+    """Return a table's rows as dicts keyed by heading.
+
+    Prefect's page has space for about five columns of numbers.
+    """
     if table.columns_are and len(table.rows) <= MAX_COLUMNS:
         table = table.turned()
     heads = []
-    for place, head in enumerate(table.heads):  # they become keys, so equal headings are numbered
-        n_before = table.heads[:place].count(head)
+    for index, head in enumerate(table.heads):  # headings become keys, so duplicates are numbered
+        n_before = table.heads[:index].count(head)
         heads.append(f"{head} ({n_before + 1})" if n_before else head)
     return [dict(zip(heads, [row.name, *row.cells], strict=True)) for row in table.rows]
 

@@ -1,7 +1,7 @@
 """Correct the states of Prefect's flow runs to match the ledger.
 
-Labels say what a flow run is about, because the parameters of a form name neither its workspace
-nor, as a rule, its experiment.
+Labels identify a flow run's workspace and experiment, because the parameters of a form never
+include the workspace, and usually do not include the experiment's name.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ FLOWS = [FLOW, "model", "sweep", "quickstart", "study", "canary"]
 EXPERIMENT = "quorumlab.experiment"
 """The label with the name of a flow run's experiment."""
 IS_DONE = "quorumlab.experiment_is_done"
-"""The label of a flow run that may go on after its experiment, as a night does to judge it."""
+"""Label of a flow run that may outlast its experiment, as for a scheduled study's verdict."""
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
 CANCELLED = [StateType.CANCELLING, StateType.CANCELLED]
@@ -48,57 +48,57 @@ class Record:
     """A flow run that Prefect lists as running, pending, crashed or cancelling."""
 
     ids: tuple[UUID, ...]
-    """The flow run, and the one of which it is a subflow."""
+    """The IDs of the flow run and, if it is a subflow, of its parent."""
     name: str
     state: str
     parameters: dict[str, Any]
-    """What describes its experiment: a `name`, or a `config` and `points`."""
+    """The values that identify the experiment: a `name`, or a `config` and `points`."""
     is_deployed: bool
-    """Whether Prefect's worker runs it again when it is scheduled."""
+    """Whether Prefect's worker will execute the flow run again if it is rescheduled."""
     seconds_in_state: float
 
 
 def mark_flow_run(workspace: Path, experiment: str | None = None) -> None:
-    """Label the current flow run with the identity of an existing workspace, and with its experiment.
+    """Label the current flow run with an existing workspace's identity and the experiment name.
 
     Raises:
-        WorkspaceError: the file of its identity is damaged.
-        httpx.HTTPError: the server does not answer.
+        WorkspaceError: the workspace's identity file is damaged.
+        httpx.HTTPError: the server does not respond.
     """
-    if _current() is not None:
-        about = {} if experiment is None else {EXPERIMENT: experiment, IS_DONE: False}
-        _label({MARK: provide_identity(workspace).id, **about})
+    if _current_flow_run() is not None:
+        experiment_labels = {} if experiment is None else {EXPERIMENT: experiment, IS_DONE: False}
+        _set_labels({MARK: provide_identity(workspace).id, **experiment_labels})
 
 
 def mark_experiment_done() -> None:
-    """Note that the ledger no longer says which state the current flow run should have.
+    """Record that the ledger no longer determines the state of the current flow run.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
-    _label({IS_DONE: True})
+    _set_labels({IS_DONE: True})
 
 
 def experiment_of_earlier_try() -> str | None:
-    """Return the experiment that the current flow run had before a retry."""
-    run = _current()
+    """Return the name of the current flow run's experiment before a retry, or None."""
+    run = _current_flow_run()
     name = (run.labels or {}).get(EXPERIMENT) if run is not None else None
     return name if isinstance(name, str) and run is not None and run.run_count > 1 else None
 
 
-def _current() -> FlowRun | None:
+def _current_flow_run() -> FlowRun | None:
     context = FlowRunContext.get()
     return context.flow_run if context is not None else None
 
 
-def _label(labels: dict[str, Any]) -> None:
-    if (run := _current()) is not None:
+def _set_labels(labels: dict[str, Any]) -> None:
+    if (run := _current_flow_run()) is not None:
         with get_client(sync_client=True) as client:
             client.update_flow_run_labels(run.id, labels)
 
 
-def _described(run: FlowRun) -> dict[str, Any]:
-    """Return what describes a flow run's experiment; nothing if it has not planned one yet."""
+def _experiment_parameters(run: FlowRun) -> dict[str, Any]:
+    """Return the values that identify a flow run's experiment, or {} if it has not planned one."""
     if name := (run.labels or {}).get(EXPERIMENT):
         return {"name": name}
     return run.parameters if isinstance(run.parameters.get("config"), dict) else {}
@@ -107,12 +107,13 @@ def _described(run: FlowRun) -> dict[str, Any]:
 def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record]:
     """Return the open flow runs of a workspace, latest first.
 
-    They are those with its label. Flow runs of releases up to 0.2.0 have none, and workspaces on
-    other machines may have the same path. So a path counts only on the workspace's own server.
+    Flow runs are matched by the workspace's label. Flow runs from releases up to 0.2.0 have no
+    label, and are matched by the workspace's path. Workspaces on other machines may have the same
+    path, so paths are used only if the server belongs to this workspace (`is_own_server`).
 
     Raises:
-        WorkspaceError: the file of its identity is damaged.
-        httpx.HTTPError: the server does not answer.
+        WorkspaceError: the workspace's identity file is damaged.
+        httpx.HTTPError: the server does not respond.
     """
     identity = read_identity(workspace)
 
@@ -125,7 +126,11 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
     seen = set()
     with get_client(sync_client=True) as client:
         for run in _open_runs(client):
-            if not is_ours(run) or not _described(run) or (run.labels or {}).get(IS_DONE):
+            if (
+                not is_ours(run)
+                or not _experiment_parameters(run)
+                or (run.labels or {}).get(IS_DONE)
+            ):
                 continue
             parent = _parent(client, run)
             is_first = parent is not None and parent.id not in seen  # retries share a parent
@@ -137,7 +142,7 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
                     ids=tuple(dict.fromkeys((run.id, outer.id))),
                     name=outer.name,
                     state=outer.state.type.value,
-                    parameters=_described(run),
+                    parameters=_experiment_parameters(run),
                     is_deployed=outer.deployment_id is not None,
                     seconds_in_state=(datetime.now(UTC) - outer.state.timestamp).total_seconds(),
                 )
@@ -148,20 +153,28 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
 def was_cancelled(
     workspace: Path, name: str, name_of: Callable[[dict[str, Any]], str | None]
 ) -> bool:
-    """Return whether somebody has cancelled the latest flow run of an experiment, or the one that started it.
+    """Return whether an experiment's latest flow run, or its parent, was cancelled.
 
-    `name_of` returns the experiment that the parameters of a flow run describe.
+    Args:
+        workspace: The workspace folder.
+        name: The experiment's name.
+        name_of: Returns the name of the experiment that a flow run's parameters describe.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
     if (identity := read_identity(workspace)) is None:
         return False
     with get_client(sync_client=True) as client:
         for run in islice(_open_runs(client, list(StateType)), MAX_SEARCHED):
-            if (run.labels or {}).get(MARK) == identity.id and name_of(_described(run)) == name:
+            if (run.labels or {}).get(MARK) == identity.id and name_of(
+                _experiment_parameters(run)
+            ) == name:
                 runs = (run, _parent(client, run, CANCELLED))
-                return any(each and each.state and each.state.type in CANCELLED for each in runs)
+                return any(
+                    candidate and candidate.state and candidate.state.type in CANCELLED
+                    for candidate in runs
+                )
     return False
 
 
@@ -183,7 +196,7 @@ def _open_runs(client: SyncPrefectClient, states: Sequence[StateType] = OPEN) ->
 def _parent(
     client: SyncPrefectClient, run: FlowRun, states: Sequence[StateType] = OPEN
 ) -> FlowRun | None:
-    """Return the parent flow run, if it is in one of some states."""
+    """Return the parent flow run if its state is in `states`, otherwise None."""
     if run.parent_task_run_id is None:
         return None
     parent = client.read_task_run(run.parent_task_run_id).flow_run_id
@@ -200,8 +213,8 @@ def _workspace_of(parameters: dict[str, Any]) -> Path | None:
 def correct(record: Record, state: str) -> None:
     """Set the state of a flow run: `finished`, `failed`, `cancelled`, `crashed` or `scheduled`.
 
-    `crashed` frees its concurrency slots. `scheduled` also lets Prefect's worker run it again,
-    under the same id.
+    `crashed` frees the flow run's concurrency slots. `scheduled` does the same, and also lets
+    Prefect's worker run it again under the same ID.
     """
     outer = record.ids[-1]
     with get_client(sync_client=True) as client:
@@ -220,12 +233,12 @@ def delete_flow_runs(ids: Sequence[str]) -> None:
     """Delete flow runs with their artifacts. The server deletes their tasks and logs.
 
     Raises:
-        httpx.HTTPError: the server does not answer.
+        httpx.HTTPError: the server does not respond.
     """
-    wanted = ArtifactFilter.model_validate({"flow_run_id": {"any_": list(ids)}})
+    artifact_filter = ArtifactFilter.model_validate({"flow_run_id": {"any_": list(ids)}})
     with get_client(sync_client=True) as client:
-        for artifact in client.read_artifacts(artifact_filter=wanted):
+        for artifact in client.read_artifacts(artifact_filter=artifact_filter):
             client.delete_artifact(artifact.id)
         for run in ids:
-            with suppress(ObjectNotFound):  # the user was faster
+            with suppress(ObjectNotFound):  # the user has already deleted it
                 client.delete_flow_run(UUID(run))

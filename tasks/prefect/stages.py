@@ -1,6 +1,6 @@
-"""The stages of an experiment as Prefect tasks, for its flow and for flows of your own.
+"""The stages of an experiment as Prefect tasks, for quorumlab's flow and for custom flows.
 
-The functions are in modules of their own, so that `orchestrator=none` does not import Prefect.
+The wrapped functions are in separate modules, so that `orchestrator=none` does not import Prefect.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ STATE_LINES = ("Finished in state", "Task run failed with state")
 
 
 def _stage(name: str, function: Callable[P, Result]) -> Task[P, Result]:
-    """Return a task without a cache: the ledger decides what is done already."""
+    """Return a task without a cache, because the ledger determines which work is already done."""
     return Task(
         function, name=name, task_run_name=name, cache_policy=NO_CACHE, persist_result=False
     )
@@ -78,17 +78,23 @@ def task_of(function: Callable[..., Any]) -> Task[..., Any]:
 def simulate_in_batch(
     index: int, batch: Batch, context: BatchContext
 ) -> Mapping[str, Execution] | State[Any]:
-    """Execute a batch, see `simulate_batch`. If runs fail, the task fails with `BatchHasFailures`."""
+    """Execute a batch with `simulate_batch`. Fail with `BatchHasFailures` if any run fails."""
     del index
-    done = simulate_batch(batch, context, BothLogs(get_run_logger()))
-    if not (errors := [context.errors[key] for key in done if key in context.errors]):
-        return MappingProxyType(done)  # Prefect would keep track of every value of a plain dict
-    message = f"{len(errors)} of {len(done)} runs failed: {errors[0]}"
-    return Failed(message=message, data=BatchHasFailures(done))
+    executions = simulate_batch(batch, context, BothLogs(get_run_logger()))
+    if not (errors := [context.errors[key] for key in executions if key in context.errors]):
+        return MappingProxyType(
+            executions
+        )  # Prefect would keep track of every value of a plain dict
+    message = f"{len(errors)} of {len(executions)} runs failed: {errors[0]}"
+    return Failed(message=message, data=BatchHasFailures(executions))
 
 
 def is_worth_reading(record: logging.LogRecord) -> bool:
-    """Refuse what Prefect logs of our tasks' states, and the tracebacks of errors that explain themselves."""
+    """Return whether to keep a log record.
+
+    Drops Prefect's state messages for quorumlab's tasks, and the tracebacks of `QuorumlabError`s,
+    whose messages are self-explanatory.
+    """
     if record.exc_info and isinstance(record.exc_info[1], QuorumlabError):
         return False
     is_ours = getattr(record, "task_name", None) in {t.name for t in (*STAGES, simulate_in_batch)}
@@ -96,14 +102,14 @@ def is_worth_reading(record: logging.LogRecord) -> bool:
 
 
 class BothLogs(logging.LoggerAdapter[logging.Logger]):
-    """Logs to the logger of a flow run or task run, which Prefect shows, and to the log of the workspace."""
+    """Logs both to the logger of a Prefect flow run or task run and to the workspace's log."""
 
     def __init__(self, of_run: Log) -> None:
-        """Log to `of_run` as well."""
+        """Wrap `of_run`, the logger of a Prefect flow run or task run."""
         super().__init__(LOG, {})
-        self._of_run = of_run
+        self._run_logger = of_run
 
     def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:
-        """Log to both. Each has a level of its own."""
-        self._of_run.log(level, msg, *args, **kwargs)
+        """Log to both loggers. Each applies its own level."""
+        self._run_logger.log(level, msg, *args, **kwargs)
         LOG.log(level, msg, *args, **kwargs)

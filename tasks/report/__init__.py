@@ -1,7 +1,8 @@
-"""Write what a study has found in the forms that people and programs read.
+"""Write a study's findings in formats for people and for programs.
 
-The kind of study has already made the `Findings`: its answer, warnings, tables and charts. The
-modules here only lay them out, so a new kind of study needs no change here.
+The study's method has already built the `Findings`: the answer, warnings, tables and charts. The
+modules in this package only format them, so a new kind of study needs no change here. The outputs
+and their modules are:
 
     report.html                        page, with charts from pictures
     a notebook's cell                  notebook
@@ -10,6 +11,6 @@ modules here only lay them out, so a new kind of study needs no change here.
     model, commit and command          origin
     large JSON files, Parquet tables   json_files, data_sets
 
-For example, `tasks/write_results.py` writes the charts with `write_pictures`, and gives them to
+For example, `tasks/write_results.py` writes the charts with `write_pictures`, and passes them to
 `write_report`.
 """

@@ -1,7 +1,8 @@
-"""The tables of an experiment's runs as Parquet that other programs read in one line.
+"""Write the tables of an experiment's runs as Parquet data sets that other programs can read.
 
-The files are hard links to those of the runs, and the settings are in the names of folders. Experiments
-that share a run can so give it different labels without copying it.
+A data set can be loaded with one line of code. Its files are hard links to the files of the runs,
+and the settings are encoded in the folder names. Experiments that share a run can therefore label
+it differently without copying it.
 """
 
 from __future__ import annotations
@@ -26,11 +27,13 @@ from quorumlab.sim_core.system.folders.workspace import link_whole, write_whole,
 from quorumlab.sim_core.text.escaping import for_file
 
 MAX_KEYS = 6
+"""Maximum number of settings that become folder levels."""
 MAX_NAME_BYTES = 120
-"""Settings that become folders, and the length of such a folder's name."""
+"""Maximum length of the name of a setting's folder."""
 MAX_ROWS = 250_000
+"""Maximum number of rows in a file that several replicates share."""
 LEAST_ROWS = 250
-"""Rows of a file that replicates share, and how many each counts as at least. That bounds the memory."""
+"""Each replicate counts as at least this many rows towards `MAX_ROWS`, which limits memory use."""
 
 
 def write_data_sets(
@@ -38,8 +41,15 @@ def write_data_sets(
 ) -> list[Path]:
     """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
 
-    A table with a file of its own is linked, unless its types differ from the others'. The small tables
-    of consecutive replicates share a file, which is named after the first.
+    A table that is stored in a separate file is hard-linked, unless its column types differ from
+    the other runs'. The small tables of consecutive replicates share a file, which is named after
+    the first replicate.
+
+    Args:
+        workspace: The workspace folder.
+        folder: The experiment's folder.
+        records: The experiment's runs.
+        warn: Called with each warning for the user.
     """
     names = table_names(r for r in records if r.state == State.FINISHED)
     data_sets = {name: f"{TABLES}/{for_file(name, names)}" for name in names}
@@ -55,11 +65,11 @@ def write_data_sets(
 
 def _write_data_set(tables: RunTables, folder: Path) -> list[Path]:
     """Write the files of one table into a new folder, and return their paths within it."""
-    places = _folders_of_points(tables)
+    point_folders = _folders_of_points(tables)
     files = []
-    for parts in _by_file(tables.parts):
+    for parts in _group_by_file(tables.parts):
         first = parts[0]
-        file = places[first.run.label] / f"{first.run.replicate:05d}.parquet"
+        file = point_folders[first.run.label] / f"{first.run.replicate:05d}.parquet"
         if len(parts) == 1 and _has_own_file(first) and tables.is_common(first):
             link_whole(folder / file, first.file.path)
         else:
@@ -72,35 +82,37 @@ def _has_own_file(part: Part) -> bool:
     return part.file.path.is_file() and not part.file.is_small()
 
 
-def _by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
+def _group_by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
     """Yield the parts that go into each file of a data set."""
-    for (_, has_file), alike in groupby(parts, lambda p: (p.run.label, _has_own_file(p))):
-        together = list[Part]()
+    for (_, has_file), group in groupby(parts, lambda p: (p.run.label, _has_own_file(p))):
+        file_parts = list[Part]()
         n_rows = 0
-        for part in alike:
-            if together and (has_file or n_rows + part.stored.rows > MAX_ROWS):
-                yield together
-                together = []
+        for part in group:
+            if file_parts and (has_file or n_rows + part.stored.rows > MAX_ROWS):
+                yield file_parts
+                file_parts = []
                 n_rows = 0
-            together.append(part)
+            file_parts.append(part)
             n_rows += max(LEAST_ROWS, part.stored.rows)
-        yield together
+        yield file_parts
 
 
-def _folder(key: str, value: object) -> str:
-    texts = (
-        re.sub(r"[^\w.+-]", lambda sign: quote(sign[0], safe=""), str(x)) for x in (key, value)
+def _partition_name(key: str, value: object) -> str:
+    escaped = (
+        re.sub(r"[^\w.+-]", lambda match: quote(match[0], safe=""), str(x)) for x in (key, value)
     )
-    return "=".join(texts)
+    return "=".join(escaped)
 
 
 def _folders_of_points(tables: RunTables) -> dict[str, Path]:
-    """Return a folder for each point, whose name has the settings that all points have."""
+    """Return each point's folder path, built from its label and the settings all points define."""
     points = {part.run.label: part.run.point for part in tables.parts}
 
     def is_usable(key: str) -> bool:
         values = [point.get(key) for point in points.values()]
-        is_short = all(len(_folder(key, value).encode()) <= MAX_NAME_BYTES for value in values)
+        is_short = all(
+            len(_partition_name(key, value).encode()) <= MAX_NAME_BYTES for value in values
+        )
         return (
             is_short and None not in values and "" not in values and key not in tables.schema.names
         )
@@ -108,15 +120,21 @@ def _folders_of_points(tables: RunTables) -> dict[str, Path]:
     keys = list(filter(is_usable, next(iter(points.values()))))[:MAX_KEYS]
     return {
         label: Path(
-            _folder("label", label if len(_folder("", label).encode()) < 245 else for_file(label)),
-            *(_folder(key, point[key]) for key in keys),
+            _partition_name(
+                "label",
+                label if len(_partition_name("", label).encode()) < 245 else for_file(label),
+            ),
+            *(_partition_name(key, point[key]) for key in keys),
         )
         for label, point in points.items()
     }
 
 
 def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -> None:
-    """Write `tables/NAME.parquet`, with the columns of `Results.table`. One run is in memory at a time."""
+    """Write `tables/NAME.parquet` with the columns of `Results.table`.
+
+    Only one run is held in memory at a time.
+    """
     names = table_names(r for r in records if r.state == State.FINISHED)
     for name in names:
         tables = RunTables(workspace, records, name)
@@ -127,6 +145,9 @@ def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -
             pq.ParquetWriter(file, schema, compression="zstd") as writer,
         ):
             for number, part in enumerate(tables.parts):
-                own = tables.read(part)
-                columns = [*runs.take(np.full(len(own), number)).columns, *own.columns[1:]]
+                run_table = tables.read(part)
+                columns = [
+                    *runs.take(np.full(len(run_table), number)).columns,
+                    *run_table.columns[1:],
+                ]
                 writer.write_table(pa.Table.from_arrays(columns, schema=schema))

@@ -1,14 +1,14 @@
-"""Write and read JSON files that have a part for every run.
+"""Write and read JSON files that have an entry for every run.
 
-With a million runs, such a file has over a gigabyte. So a long list in the outermost object is written
-from an iterator, and can be read as one:
+With a million runs, such a file exceeds a gigabyte. A long list in the top-level object is
+therefore written from an iterator, and can be read back as an iterator:
 
     write_json(path, {"runs": map(entry_of, records), "answer": "..."})
     with reading_json(path, "runs") as summary:
         n_failed = sum(run["state"] == "failed" for run in summary["runs"])
 
-The reader finds the list and its items by their indentation, since no text in JSON has a line break.
-A file that is laid out otherwise is read at once.
+The reader finds the list and its items by their indentation, which is safe because a JSON string
+cannot contain a raw line break. A file with a different layout is read into memory whole.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ from quorumlab.sim_core.text.escaping import for_json
 from quorumlab.sim_core.text.infinity import with_raw_infinity
 
 NULL_PARAMETER = re.compile(rb'"parameters\.(?:[^"\\]|\\.)*":null')
-"""It may have been infinite. Few documents have one, so the others need no second look."""
+"""Matches a null parameter, which may have been infinite. Only such documents are encoded twice."""
 ESCAPE = "quorumlab.json"
-"""Name of the handler that spells out what ASCII lacks."""
+"""Name of the codec error handler that writes non-ASCII characters as JSON escapes."""
 ITEMS_AT_ONCE = 500
 BYTES_AT_ONCE = 2**18
 END_OF_LIST = b"\n  ]"
@@ -54,20 +54,22 @@ def read_json(path: Path) -> Any:
 
 @contextmanager
 def reading_json(path: Path, key: str) -> Iterator[Any]:
-    """Yield the content of a file. During the block, its list of objects under `key` is read as needed.
+    """Yield the content of a JSON file, with the list of objects under `key` read lazily.
+
+    The list can be iterated only inside the `with` block.
 
     Raises:
-        ValueError: it is no JSON. The iterator may raise this too.
+        ValueError: the file is not valid JSON. The iterator may also raise this error.
     """
     with path.open("rb") as file:
         opening = f'\n  "{key}": [\n'.encode()
-        if (found := _find(file, opening, 0)) is None:
+        if (offset := _find(file, opening, 0)) is None:
             file.seek(0)
             text = file.read()
             file.close()
             yield _decoded(text)
             return
-        start = found + len(opening)
+        start = offset + len(opening)
         if (end := _find(file, END_OF_LIST, start)) is None:
             raise ValueError(f"the list {key} in {path} has no end")
         file.seek(0)
@@ -77,21 +79,21 @@ def reading_json(path: Path, key: str) -> Iterator[Any]:
 
 
 def _find(file: BinaryIO, text: bytes, start: int) -> int | None:
-    """Return the first place of a text in a file, from a place on."""
+    """Return the offset of the first occurrence of `text` at or after `start`, or None."""
     while True:
         file.seek(start)
         block = file.read(BYTES_AT_ONCE + len(text))
-        if (place := block.find(text)) >= 0:
-            return start + place
+        if (index := block.find(text)) >= 0:
+            return start + index
         if len(block) < BYTES_AT_ONCE + len(text):
             return None
         start += BYTES_AT_ONCE
 
 
 def _items(file: BinaryIO, start: int, end: int) -> Iterator[Any]:
-    """Yield the objects of the list between two places of a file.
+    """Yield the objects of the list that lies between two file offsets.
 
-    The file is closed after the last, since Windows could not replace it otherwise.
+    The file is closed after the last object, because Windows cannot replace an open file.
     """
     while start < end:
         last = _find(file, END_OF_ITEM, start + BYTES_AT_ONCE)
@@ -105,14 +107,17 @@ def _items(file: BinaryIO, start: int, end: int) -> Iterator[Any]:
 def _decoded(text: bytes) -> Any:
     try:
         return msgspec.json.decode(text)
-    except msgspec.DecodeError:  # only Python's decoder takes invalid Unicode
+    except msgspec.DecodeError:  # only Python's decoder accepts invalid Unicode
         return json.loads(text)
 
 
 def write_json(path: Path, content: object) -> None:
-    """Write a JSON file atomically, in ASCII. In the outermost object, an iterator stands for a list.
+    """Write a JSON file atomically, in ASCII.
 
-    A result that JSON has no number for is null. An infinite parameter is 1e999, since it can also be None.
+    An iterator among the values of the top-level object is written as a list.
+
+    A NaN or infinite result is written as null. An infinite parameter is written as 1e999, because
+    a parameter can also be None.
     """
     with writing_whole(path) as file:
         if isinstance(content, dict) and any(isinstance(v, Iterator) for v in content.values()):
@@ -123,9 +128,9 @@ def write_json(path: Path, content: object) -> None:
 
 
 def _members(content: dict[str, Any]) -> Iterator[bytes]:
-    """Yield the text of an object in pieces. Each is cut from that of an object with one member."""
-    for place, (key, value) in enumerate(content.items()):
-        yield b"," if place else b"{"
+    """Yield the JSON of an object in chunks. Each chunk is cut from a one-member object's JSON."""
+    for index, (key, value) in enumerate(content.items()):
+        yield b"," if index else b"{"
         is_long = isinstance(value, Iterator)
         first = list(islice(value, ITEMS_AT_ONCE)) if is_long else value
         text = _encoded({key: first}).removeprefix(b"{").removesuffix(b"\n}")
@@ -153,20 +158,20 @@ def _encoded(content: object) -> bytes:
 
 
 def _keeping_parameters(value: object) -> object:
-    """Return a document in which msgspec keeps the infinite values of keys such as `parameters.beds`."""
+    """Return a copy in which infinite parameters, such as `parameters.beds`, survive encoding."""
     if isinstance(value, list | tuple):
         return list(map(_keeping_parameters, value))
     if not isinstance(value, dict):
         return value
-    kept = {}
+    converted = {}
     for key, part in value.items():
         is_parameter = isinstance(key, str) and key.startswith(("parameters.", f"{INTERVENTION}."))
-        kept[key] = with_raw_infinity(part) if is_parameter else _keeping_parameters(part)
-    return kept
+        converted[key] = with_raw_infinity(part) if is_parameter else _keeping_parameters(part)
+    return converted
 
 
 def _as_float(value: object) -> float:
-    """Return NumPy's float as Python's."""
+    """Convert a NumPy float to a Python float."""
     if not isinstance(value, float):
         raise TypeError(f"JSON has no type for {value!r}")
     return float(value)

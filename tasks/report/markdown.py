@@ -12,18 +12,23 @@ MAX_WARNINGS = 20
 
 
 def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "") -> str:
-    """Return the answer below a heading in the format `title`.
+    """Return the answer as Markdown.
 
-    The warnings follow its headline, so a page that shows only the beginning has both.
-    `figure` is the address of the answer's picture.
+    The warnings come directly after the headline, so that a page that shows only the beginning
+    shows both.
+
+    Args:
+        found: The findings to format.
+        title: The format string for the heading.
+        figure: The URL of the answer's chart, or an empty string for no chart.
     """
     answer = found.answer
     first = found.headline if found.warnings else answer.statements
     parts = [
         title.format(for_markdown(answer.heading)) if answer.statements else "",
         _as_list(first),
-        *(f"**Warning:** {for_markdown(str(each))}" for each in found.warnings[:MAX_WARNINGS]),
-        _as_list(each for each in answer.statements if each not in first),
+        *(f"**Warning:** {for_markdown(str(item))}" for item in found.warnings[:MAX_WARNINGS]),
+        _as_list(item for item in answer.statements if item not in first),
         f"![The answer as a chart]({figure})" if figure else "",
         *map(for_markdown, answer.notes),
     ]

@@ -1,4 +1,4 @@
-"""A paragraph on methods, made from the settings and the runs of an experiment."""
+"""Write a methods paragraph from the settings and the runs of an experiment."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from quorumlab.tasks.report.references import REFERENCES
 
 
 class Methods(NamedTuple):
-    """What was done, and the publications that the text cites."""
+    """A methods paragraph, and the publications that it cites."""
 
     text: str
     references: Sequence[str]
@@ -23,8 +23,15 @@ class Methods(NamedTuple):
 def methods_of(
     found: Findings, records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin
 ) -> Methods:
-    """Return what the findings say about their methods, with the model and its fixed parameters."""
-    sentences = [_model(records, config, origin), *found.methods]
+    """Return the methods paragraph: the model, the study's methods and the fixed parameters.
+
+    Args:
+        found: The findings, which supply the sentences about the study's methods.
+        records: The experiment's runs.
+        config: The experiment's configuration.
+        origin: The provenance of the results.
+    """
+    sentences = [_describe_model(records, config, origin), *found.methods]
     if 0 < len(origin.fixed) <= MAX_NAMED:
         sentences.append(f"All runs had {equations(origin.fixed)}.")
     n_lost = origin.planned - origin.finished
@@ -32,12 +39,12 @@ def methods_of(
         sentences.append(
             f"Of {origin.planned:,} runs, {n_lost:,} gave no result and were left out."
         )
-    cited = {each.source for each in sentences if isinstance(each, Cited)}
+    cited = {sentence.source for sentence in sentences if isinstance(sentence, Cited)}
     references = [full for short, full in REFERENCES.items() if short in cited]
     return Methods(" ".join(map(str, sentences)), references)
 
 
-def _model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin) -> str:
+def _describe_model(records: Sequence[RunRecord], config: ExperimentConfig, origin: Origin) -> str:
     version = origin.environment.get("packages", {}).get("quorumlab", "")
     source = origin.source
     named = f" {source.title} ({code_of(source, origin.environment)})" if source else ""

@@ -1,4 +1,4 @@
-"""Findings as the output of a notebook's cell."""
+"""Format findings as the output of a notebook cell."""
 
 from __future__ import annotations
 
@@ -14,7 +14,14 @@ MAX_ROWS = 12
 
 
 def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg: str | None) -> str:
-    """Return HTML that takes the notebook's own style, and needs no script or internet."""
+    """Return HTML that inherits the notebook's style, and needs no script or internet access.
+
+    Args:
+        name: The experiment's name.
+        records: The experiment's runs.
+        found: The findings to show.
+        svg: The answer's chart as SVG, if there is one.
+    """
     tables = found.overview[1:] if found.glance else found.overview
     return template("notebook").render(
         name=name,

@@ -25,7 +25,7 @@ class Origin(NamedTuple):
 
     experiment: str
     seed: int | str
-    """The root seed, or the user's own seeds in words."""
+    """The root seed, or a string that lists the seeds that the user gave."""
     model_versions: tuple[str, ...]
     finished: int
     planned: int
@@ -46,19 +46,19 @@ class Origin(NamedTuple):
 
 
 def source_of(experiment: Experiment, workspace: Path) -> Source:
-    """Return the code that an experiment's first point ran."""
+    """Return the source of the code that an experiment's first point ran."""
     model = Provenance.of(stored_model(experiment.config["model"]))
     return model.source_of(workspace, experiment.first_point)
 
 
 def model_in_words(source: Source, environment: Mapping[str, Any]) -> str:
-    """Return a model with the state of its code."""
+    """Return a model's name with the commit or version of its code."""
     remark = " (not in git)" if source.version and not source.commit else ""
     return f"{source.title}, {code_of(source, environment)}{remark}"
 
 
 def code_of(source: Source, environment: Mapping[str, Any]) -> str:
-    """Say which state of a model's code ran."""
+    """Describe the version of a model's code: its commit, file hash or installed version."""
     if source.commit:
         changes = " with uncommitted changes" if source.has_uncommitted_changes else ""
         return f"commit {source.commit[:12]}{changes}"
@@ -79,8 +79,17 @@ def origin_of(
     counts: tuple[int, int],
     versions: Sequence[str] = (),
 ) -> Origin:
-    """Return the origin of an experiment. `counts` are its finished and its planned runs."""
-    from quorumlab.sim_core.ledger.row_checks import how_it_runs  # it needs `quorumlab[all]`
+    """Return the provenance of an experiment's results.
+
+    Args:
+        experiment: The experiment's row in the ledger.
+        config: The experiment's configuration.
+        workspace: The workspace folder.
+        counts: The numbers of finished and of planned runs.
+        versions: The model versions of the runs. Defaults to the version stored with the
+            experiment.
+    """
+    from quorumlab.sim_core.ledger.row_checks import how_it_runs  # needs `quorumlab[all]`
 
     seeds = config.experiment.seeds
     return Origin(
@@ -93,17 +102,17 @@ def origin_of(
         source_of(experiment, workspace),
         date_of(experiment),
         config.output.command,
-        _fixed(experiment, config),
+        _fixed_parameters(experiment, config),
     )
 
 
-def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
+def _fixed_parameters(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
     values = experiment.first_point
-    own = values.get("parameters")
+    parameters = values.get("parameters")
     sections = {key: values[key] for key in config.settings.model_fields.keys() & values.keys()}
-    if own is not None:
-        sections = {"parameters": own, INTERVENTION: values.get(INTERVENTION, {})}
-    settings = flatten(dict(sorted(sections.items())) if own is None else sections)
+    if parameters is not None:
+        sections = {"parameters": parameters, INTERVENTION: values.get(INTERVENTION, {})}
+    settings = flatten(dict(sorted(sections.items())) if parameters is None else sections)
     varying = {key for point in experiment.points for key in point.get("values", {})}
     varying |= {
         *config.uncertainty.factors,
@@ -114,6 +123,6 @@ def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
         {
             key: v
             for key, v in settings.items()
-            if key not in varying and key != "model" and (v is not None or own is not None)
+            if key not in varying and key != "model" and (v is not None or parameters is not None)
         }
     )

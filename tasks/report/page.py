@@ -1,7 +1,8 @@
 """Write the results of an experiment as a self-contained HTML page.
 
-Charts are SVG. Only the chart that the reader controls needs Vega, which adds 0.9 MB. The
-page allows its scripts by their hashes, and Vega interprets expressions without `eval`.
+Charts are embedded as SVG. Only the interactive chart needs Vega, which adds 0.9 MB. The page's
+content security policy allows its scripts by their hashes, and Vega interprets expressions without
+`eval`.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ class ReportData:
     findings: Findings
     methods: Methods | None = None
     reading: Sequence[str] = ()
-    """How another program's table was read."""
+    """Notes on how a table from another program was read."""
     plot_command: str = ""
     """The beginning of a command that draws a chart of these runs."""
 
@@ -74,7 +75,15 @@ def report_data(
     results: ExperimentResults,
     found: Findings,
 ) -> ReportData:
-    """Return the content of an experiment's report."""
+    """Return the content of an experiment's report.
+
+    Args:
+        experiment: The experiment's row in the ledger.
+        config: The experiment's configuration.
+        workspace: The workspace folder.
+        results: The results of the runs.
+        found: The findings of the study.
+    """
     records = results.records
     counts = sum(record.state == State.FINISHED for record in records), len(records)
     origin = origin_of(experiment, config, workspace, counts)
@@ -97,24 +106,30 @@ def template(name: str = "report") -> Template:
 
 
 def _digest(text: str) -> str:
-    """Return what allows a style or a script under a content security policy."""
+    """Return the hash source that allows a style or script in a content security policy."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
 def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
-    """Write a self-contained page. `pictures` are its charts by section."""
+    """Write the report as a self-contained page. `pictures` holds the charts by section."""
     write_whole(file, report_page(subject, pictures))
 
 
 def report_page(subject: ReportData, pictures: Gallery) -> str:
-    """Return the page: the answer with its picture, the figures, the explorer and the points. All else is folded."""
-    found = subject.findings
+    """Return the HTML of the report.
+
+    The answer with its chart, the figures, the explorer and the points are visible. All other
+    sections are collapsed.
+    """
+    findings = subject.findings
     report = (
-        found.comparison.of_outcomes if found.comparison and found.comparison.comparisons else None
+        findings.comparison.of_outcomes
+        if findings.comparison and findings.comparison.comparisons
+        else None
     )
     has_settings = report is not None or not are_numbered(subject.labels)
     first_runs = list({record.label: record for record in subject.records}.values())
-    style = _file("report.css")
+    style = _read_asset("report.css")
     if pictures:
         from quorumlab.sim_core.findings.charts.theme import dark_style
 
@@ -122,13 +137,13 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     sections = {title: list(charts) for title, charts in pictures.items()}
     appendix = sections.pop(APPENDIX, [])
     lead = next(iter(sections.values())).pop(0) if sections else None
-    is_sweep = found.comparison is not None and found.comparison.is_sweep
+    is_sweep = findings.comparison is not None and findings.comparison.is_sweep
     has_factors = "Factors" in pictures or FIGURES in pictures
-    views = found.views().for_page() if found.views and has_factors else None
-    scripts = [vega_script(), _file("embed.js"), _file("explorer.js")] if views else []
+    views = findings.views().for_page() if findings.views and has_factors else None
+    scripts = [vega_script(), _read_asset("embed.js"), _read_asset("explorer.js")] if views else []
     figures = sections.pop(FIGURES, [])
     is_explored = (
-        lead is not None and lead.name.startswith(("over_", "map_")) and not found.figure_files
+        lead is not None and lead.name.startswith(("over_", "map_")) and not findings.figure_files
     )
     return template().render(
         figures=figures,
@@ -137,9 +152,9 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         is_sweep=is_sweep,
         is_lead_explored=bool(views) and is_sweep and is_explored,
         views=views,
-        scripts=[*scripts, _file("sorting.js")],
+        scripts=[*scripts, _read_asset("sorting.js")],
         style=style,
-        found=found,
+        found=findings,
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
@@ -148,7 +163,7 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
         lead=lead,
         sections=sections,
         appendix=appendix,
-        explanations=[*(explanations(report) if report else ()), *found.footnotes],
+        explanations=[*(explanations(report) if report else ()), *findings.footnotes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,
         power=POWER,
@@ -166,12 +181,12 @@ def figure_page(drawing: Drawing) -> str:
     return template("figure").render(
         title=title["text"] if isinstance(title, dict) else title,
         chart={"spec": spec, "config": CONFIG},
-        style=_file("report.css") + dark_style(),
-        scripts=[vega_script(), _file("embed.js")],
+        style=_read_asset("report.css") + dark_style(),
+        scripts=[vega_script(), _read_asset("embed.js")],
     )
 
 
-def _file(name: str) -> str:
+def _read_asset(name: str) -> str:
     return (FOLDER / name).read_text("utf-8")
 
 

@@ -1,6 +1,6 @@
-"""The tables and the methods of a report as Markdown and LaTeX.
+"""Write the tables and the methods paragraph of a report as Markdown and LaTeX.
 
-`tasks/write_results.py` writes them only with `output.tables`.
+`tasks/write_results.py` writes these files only if `output.tables` is set.
 """
 
 from __future__ import annotations
@@ -17,15 +17,20 @@ from quorumlab.tasks.report.methods import Methods
 from quorumlab.tasks.report.page import ReportData
 
 TABLES_PER_PAGE = 10
-"""LaTeX can hold back only a few floating tables."""
+"""Tables between two page breaks. LaTeX can queue only a few floating tables."""
 PAGE_WIDTH = 78
+"""Number of characters that fit across the page of an article."""
 PAGE_HEIGHT = 40
+"""Number of table rows that fit on the page of an article."""
 GAP = 3
-"""In characters and rows: what fits on a page of an article, and the space between columns."""
+"""Space between two columns, in characters."""
 
 
 def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
-    """Write `tables` and `methods` in both formats, and return the files. Each begins with its `origin`."""
+    """Write `tables` and `methods` as Markdown and LaTeX, and return the paths.
+
+    Each file begins with the provenance line `origin`.
+    """
     latex = []
     for number, table in enumerate(chain.from_iterable(map(in_parts, subject.findings.tables)), 1):
         latex.append(table_in_latex(table))
@@ -49,13 +54,13 @@ def _rows(table: ReportTable) -> list[list[str]]:
 
 
 def in_parts(table: ReportTable) -> Iterator[ReportTable]:
-    """Yield a table in parts that each fit on a page. All repeat its first column."""
+    """Split a table into parts that each fit on a page. Every part repeats the first column."""
     first, *widths = (GAP + max(map(len, column)) for column in zip(*_rows(table), strict=True))
     groups: list[list[int]] = [[]]
-    for place, width in enumerate(widths):
+    for index, width in enumerate(widths):
         if groups[-1] and first + sum(widths[k] for k in groups[-1]) + width > PAGE_WIDTH:
             groups.append([])
-        groups[-1].append(place)
+        groups[-1].append(index)
     for number, (group, top) in enumerate(product(groups, range(0, len(table.rows), PAGE_HEIGHT))):
         rows = table.rows[top : top + PAGE_HEIGHT]
         note = "continued" if number else table.note
@@ -67,14 +72,14 @@ def _caption(table: ReportTable) -> str:
 
 
 def table_in_markdown(table: ReportTable) -> str:
-    """Return a table below its caption."""
+    """Return a table as Markdown, below its caption."""
     head, *rows = (f"| {' | '.join(map(for_markdown, row))} |" for row in _rows(table))
     rule = "|---|" + "--:|" * (len(table.heads) - 1)
     return "\n".join([f"**{for_markdown(_caption(table))}**", "", head, rule, *rows])
 
 
 def table_in_latex(table: ReportTable) -> str:
-    """Return a floating table."""
+    """Return a table as a LaTeX float."""
     head, *rows = (" & ".join(map(for_latex, row)) + r" \\" for row in _rows(table))
     alignments = "l" + "r" * (len(table.heads) - 1)
     return "\n".join(
@@ -90,11 +95,11 @@ def table_in_latex(table: ReportTable) -> str:
 
 
 def _methods_in_markdown(methods: Methods) -> list[str]:
-    references = "\n".join(f"- {for_markdown(each)}" for each in methods.references)
+    references = "\n".join(f"- {for_markdown(reference)}" for reference in methods.references)
     return [for_markdown(methods.text), *(["**References**", references] if references else [])]
 
 
 def _methods_in_latex(methods: Methods) -> list[str]:
-    items = [rf"\item {for_latex(each)}" for each in methods.references]
+    items = [rf"\item {for_latex(reference)}" for reference in methods.references]
     references = "\n".join([r"\begin{itemize}", *items, r"\end{itemize}"])
     return [for_latex(methods.text), *([references] if items else [])]

@@ -1,10 +1,10 @@
 """Draw the charts of an experiment, and write their files.
 
-vl-convert holds the interpreter's lock while it draws, so threads would gain nothing. A command
-lets helper processes draw, and meanwhile makes the next charts. They are drawn in the order of the
-report, which begins with the figure that the answer names.
+vl-convert holds the GIL while it draws, so threads alone would not help. A command therefore draws
+in helper processes, and builds the next charts in the meantime. Charts are drawn in the order of
+the report, which begins with the figure that the answer refers to.
 
-`tasks/write_results.py` asks for them only with `output.plots`.
+`tasks/write_results.py` requests the charts only if `output.plots` is set.
 """
 
 from __future__ import annotations
@@ -25,19 +25,19 @@ if TYPE_CHECKING:  # they import Altair, which is slow
 
 
 def prepare_drawing() -> None:
-    """Do what the first picture of a process would wait for."""
+    """Import the chart code and start vl-convert, so that the first chart is not delayed."""
     import_module("quorumlab.sim_core.findings.charts.theme")
     start_engine()
 
 
 DRAWERS = PreparedPool(prepare_drawing, most=3)
-"""Each takes most of a second to start vl-convert, and the command cannot keep more of them busy."""
+"""Drawing processes. Each takes almost a second to start, and a command can keep only 3 busy."""
 
 
 def write_pictures(
     sections: Iterable[Section], folder: Path, origin: str
 ) -> tuple[Gallery, list[Path]]:
-    """Write each chart as SVG, PNG and PDF. Return the pictures by their section, and the files."""
+    """Write each chart as SVG, PNG and PDF. Return the pictures by section, and the file paths."""
     from quorumlab.sim_core.findings.charts.gallery import drawings
 
     gallery: Gallery = {}
@@ -45,11 +45,11 @@ def write_pictures(
     threads = ThreadPoolExecutor(max(1, DRAWERS.n_started), thread_name_prefix="drawing")
     try:
         if DRAWERS.n_started:
-            asked = [
+            futures = [
                 (title, threads.submit(DRAWERS.call, _draw, drawing, origin))
                 for title, drawing in drawings(sections)
             ]
-            drawn = ((title, future.result()) for title, future in asked)
+            drawn = ((title, future.result()) for title, future in futures)
         else:
             drawn = ((title, _draw(drawing, origin)) for title, drawing in drawings(sections))
         for title, (picture, contents) in drawn:

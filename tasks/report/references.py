@@ -1,4 +1,4 @@
-"""The publications behind our methods, by how a text cites them."""
+"""The publications on which our methods are based, keyed by their in-text citation."""
 
 REFERENCES = {
     "Akiba et al. 2019": "Akiba T, Sano S, Yanase T, Ohta T, Koyama M (2019). Optuna: a next-generation hyperparameter optimization framework. Proceedings of KDD 2019, 2623-2631.",

@@ -1,12 +1,12 @@
-"""Apply the user's checks before results decide on further runs.
+"""Apply the user's checks before the results are used to choose further runs.
 
 A search chooses its next points from the results so far. If runs were checked only at the end, it
 could spend its budget around a result that is then quarantined. So the critical checks are applied
 after each round, except those that more runs could still satisfy, such as a check with `mostly` or
 a mean over a point's runs.
 
-`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses them to ask whether
-changed expectations would have led to other runs.
+`tasks/execution/rounds.py` applies the checks. `tasks/history/growth.py` uses them to determine
+whether changed expectations would have led to different runs.
 """
 
 from __future__ import annotations
@@ -25,46 +25,56 @@ from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def steering_checks(config: ExperimentConfig) -> list[OwnExpectation]:
-    """Return the checks whose failure no further run can undo. The other checks wait for the last round."""
+    """Return the critical checks whose failure no further run can undo.
+
+    The other checks are applied only after the last round.
+    """
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
     return [check for check in checks if check.level == CRITICAL and is_final(check)]
 
 
 class Steering:
-    """Applies those checks after each round. It remembers the verdicts on the tables of runs."""
+    """Applies the `steering_checks` after each round.
+
+    Verdicts on per-run tables are cached, so that each run's tables are normally checked once.
+    """
 
     def __init__(self, ledger: Ledger, config: ExperimentConfig) -> None:
         self._ledger = ledger
         checks = steering_checks(config)
-        self._of_metrics = [check for check in checks if check.table == RUNS]
-        self._of_tables = [check for check in checks if check.table != RUNS]
+        self._metric_checks = [check for check in checks if check.table == RUNS]
+        self._table_checks = [check for check in checks if check.table != RUNS]
         self._judged = set[str]()
         self._reasons = dict[str, str]()
 
     def failing(self, runs: Sequence[Run]) -> dict[str, str]:
         """Return the keys of the runs that fail, with a reason for each."""
-        sound = [run for run in runs if not is_damage(run.state, run.error)]
-        if new := [run for run in sound if run.run_key not in self._judged]:
-            report = self._check(new, self._of_tables)
-            if self._judged and len(report.rules) < len(self._of_tables):
-                report = self._check(sound, self._of_tables)  # only earlier runs have some column
+        undamaged = [run for run in runs if not is_damage(run.state, run.error)]
+        if new := [run for run in undamaged if run.run_key not in self._judged]:
+            report = self._check(new, self._table_checks)
+            if self._judged and len(report.rules) < len(self._table_checks):
+                # A checked column exists only in earlier runs.
+                report = self._check(undamaged, self._table_checks)
             self._reasons |= _reasons(report)
-            if len(report.rules) == len(self._of_tables):
+            if len(report.rules) == len(self._table_checks):
                 self._judged.update(run.run_key for run in new)
-        return self._reasons | _reasons(self._check(runs, self._of_metrics))
+        return self._reasons | _reasons(self._check(runs, self._metric_checks))
 
     def _check(self, runs: Sequence[Run], checks: Sequence[OwnExpectation]) -> ValidationReport:
         return check_expectations(self._ledger, runs, checks, are_all=False)
 
     def quarantine_failing(self, name: str) -> None:
-        """Quarantine the runs that fail today's checks, and release those that only failed earlier ones."""
+        """Quarantine the runs that fail the current checks, and release the runs that now pass."""
         runs = finished_runs(self._ledger, name)
         reasons = self.failing(runs)
         reasons |= {run.run_key: run.error or "" for run in runs if is_damage(run.state, run.error)}
         if reasons or not all(run.is_finished for run in runs):
-            held = {run.id: reasons[run.run_key] for run in runs if run.run_key in reasons}
-            self._ledger.quarantine(name, held)
+            reasons_by_id = {run.id: reasons[run.run_key] for run in runs if run.run_key in reasons}
+            self._ledger.quarantine(name, reasons_by_id)
 
 
 def _reasons(report: ValidationReport) -> dict[str, str]:
-    return {each.run_id: f"{each.expectation}: {each.detail}" for each in reversed(report.failed)}
+    return {
+        failure.run_id: f"{failure.expectation}: {failure.detail}"
+        for failure in reversed(report.failed)
+    }

@@ -1,7 +1,8 @@
 """Build the Data Docs of Great Expectations from suites and their results.
 
-The library treats some texts as HTML, some as Markdown, and some as `$` templates. So it gets
-stand-ins for the characters that have a meaning there, and the finished pages get their entities.
+Great Expectations renders some strings as HTML, some as Markdown, and some as `$` templates.
+Characters with a special meaning in those formats are therefore replaced by placeholders, which are
+converted to HTML entities in the finished pages.
 """
 
 from __future__ import annotations
@@ -19,17 +20,17 @@ from quorumlab.tasks.validation.library import imported_quietly, new_context
 
 MARKUP = "<>&\"'$`\\{}[]*"
 STAND_INS = {ord(character): 0xFDD0 + n for n, character in enumerate(MARKUP)}
-"""Unicode reserves these code points for use within a program."""
+"""Placeholders for `MARKUP`. Unicode reserves these code points for internal use by programs."""
 
 
 def write_data_docs(folder: Path, experiment: str, suites: Sequence[SuiteResult]) -> Path:
-    """Write the pages into an experiment's folder, in place of earlier ones. Return the first page."""
+    """Write the Data Docs into an experiment's folder, replacing old pages. Return the index."""
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryFolder() as built, ResultFolder(folder).recording():
         _build(str(built), experiment, suites)
         ResultFolder(folder).keep_only(DATA_DOCS, ())
         files = filter(Path.is_file, built.rglob("*"))
-        # The first page comes last, so that all its links work once it is there.
+        # Write the index page last, so that all its links work as soon as it exists.
         for file in sorted(files, key=lambda file: file == built / "index.html"):
             content = file.read_bytes()
             if file.suffix == ".html":
@@ -48,14 +49,14 @@ def _build(target: str, experiment: str, suites: Sequence[SuiteResult]) -> None:
 
         context = new_context(great_expectations)
         run = great_expectations.RunIdentifier(experiment)
-        for each in suites:
-            suite, result = map(_as_text, each)
+        for suite_result in suites:
+            suite, result = map(_with_placeholders, suite_result)
             _add_notes(suite, result)
             asset = {"data_asset_name": suite["meta"]["table"]}
             result["meta"] |= {"run_id": run.to_json_dict(), "batch_spec": asset}
             context.suites.add(great_expectations.ExpectationSuite(**suite))
             key = ValidationResultIdentifier(ExpectationSuiteIdentifier(suite["name"]), run, "runs")
-            if result["results"]:  # or it would be listed as a success
+            if result["results"]:  # an empty result would be listed as a success
                 loaded = expectationSuiteValidationResultSchema.load(result)
                 context.validation_results_store.set(key, loaded)
         site = {
@@ -72,20 +73,20 @@ def _build(target: str, experiment: str, suites: Sequence[SuiteResult]) -> None:
 
 
 def _add_notes(suite: dict[str, Any], result: dict[str, Any]) -> None:
-    """Add what the pages would leave out: the rules without rows, and the failed runs."""
+    """Add the details that the pages would omit: rules that had no rows, and the failed runs."""
     unchecked = result["meta"]["not_checked"].items()
     suite["notes"] = [_note(f"Not checked: {name} ({why})") for name, why in unchecked] or None
-    for each in result["results"]:
-        config = each["expectation_config"]
-        meta = each["meta"]
+    for entry in result["results"]:
+        config = entry["expectation_config"]
+        meta = entry["meta"]
         if runs := [f"run {run[:12]}: {text}" for run, text in meta["first_failures"].items()]:
             heading = (
                 config.get("description") or meta["rule"],
                 f"Failed runs: {meta['failed_runs']:,}",
             )
             config["description"] = "\n".join([*heading, *runs])
-        if "distinct_values" in config["type"]:  # the library cannot render its results for sets
-            each["result"] = {"observed_value": None}
+        if "distinct_values" in config["type"]:  # Great Expectations cannot render set results
+            entry["result"] = {"observed_value": None}
 
 
 def _note(text: str) -> str:
@@ -93,19 +94,21 @@ def _note(text: str) -> str:
 
 
 def _with_entities(page: str) -> str:
-    """Replace the stand-ins, also where the library has spelt them out as JSON does."""
+    """Replace the placeholders, including their JSON-escaped forms, with HTML entities."""
     for code, stand_in in STAND_INS.items():
         page = page.replace(chr(stand_in), f"&#{code};").replace(rf"\u{stand_in:x}", f"&#{code};")
     return page
 
 
-def _as_text(value: Any) -> Any:
-    """Return a copy of JSON values with stand-ins."""
+def _with_placeholders(value: Any) -> Any:
+    """Return a copy of a JSON value with the markup characters replaced by placeholders."""
     if isinstance(value, dict):
         return {
-            _as_text(key): each if key == "operator" and each in OPERATORS else _as_text(each)
-            for key, each in value.items()
+            _with_placeholders(key): item
+            if key == "operator" and item in OPERATORS
+            else _with_placeholders(item)
+            for key, item in value.items()
         }
     if isinstance(value, list):
-        return list(map(_as_text, value))
+        return list(map(_with_placeholders, value))
     return value.translate(STAND_INS) if isinstance(value, str) else value

@@ -1,4 +1,4 @@
-"""The files of a validation in an experiment's folder."""
+"""Write the validation files in an experiment's folder."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ REPORT = "validation.json"
 
 
 def write_validation(folder: Path, report: ValidationReport, experiment: str) -> None:
-    """Write the report and the library's files, and remove those that tell of another verdict."""
+    """Write the report and the suite files, and remove any files from a different report."""
     if not _is_written(folder, report):
         for outdated in (SUITES, DATA_DOCS):
             ResultFolder(folder).keep_only(outdated, ())
@@ -25,7 +25,7 @@ def write_validation(folder: Path, report: ValidationReport, experiment: str) ->
 
 
 def has_suites(folder: Path, report: ValidationReport) -> bool:
-    """Return whether the folder has the library's files for this very verdict."""
+    """Return whether the folder has the Great Expectations files for exactly this report."""
     return (folder / SUITES / "ledger.result.json").is_file() and _is_written(folder, report)
 
 

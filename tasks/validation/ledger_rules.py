@@ -1,10 +1,10 @@
-"""State each rule of the ledger as an expectation of Great Expectations, and evaluate it.
+"""Express each ledger rule as a Great Expectations expectation, and evaluate it.
 
-A rule that fits one of its column expectations runs on the rows in the database, in the suite
-`ledger-TABLE`. The suite `ledger` expects of each other rule that no run has violations.
+A rule that maps to a column expectation is evaluated on the rows in the database, in the suite
+`ledger-TABLE`. For each other rule, the suite `ledger` expects that no run has violations.
 
-The verdict itself comes from the queries in `sim_core/ledger`, which also name the runs that fail.
-If the library disagrees with a query, that is an error.
+The verdict itself comes from the queries in `sim_core/ledger`, which also identify the failing
+runs. If Great Expectations disagrees with a query, `ValidationFailed` is raised.
 """
 
 from __future__ import annotations
@@ -40,42 +40,47 @@ from quorumlab.tasks.validation.suites import Judged, Total, suite_result
 ADDRESS = "QUORUMLAB_LEDGER"
 """Placeholder for the database URL, so that Great Expectations never shows its password."""
 VALIDATOR = PreparedPool(import_library)
-"""A command starts it early, so that the library's import delays neither the runs nor the answer."""
+"""A helper process for Great Expectations.
+
+A command starts it early, so that the slow import delays neither the runs nor the answer.
+"""
 
 
 class Checked(NamedTuple):
-    """All that the library needs to know of runs. Unlike them, it is quick to send to the `VALIDATOR`."""
+    """A summary of the runs to check, which is faster to send to `VALIDATOR` than the runs."""
 
     n: int
     model: str
     batches: Sequence[str]
-    """Subqueries that select them in the ledger."""
+    """SQL subqueries that select the runs in the ledger."""
 
     @classmethod
     def of(cls, runs: Sequence[Run]) -> Checked:
-        """Describe at least one run."""
-        model, own = next(iter(by_model(runs).items()))  # only a damaged run can name another
-        return cls(len(runs), own[0].config["model"], batch_queries(model, own))
+        """Summarize a non-empty sequence of runs."""
+        # Only a damaged run can have a different model.
+        model, model_runs = next(iter(by_model(runs).items()))
+        return cls(len(runs), model_runs[0].config["model"], batch_queries(model, model_runs))
 
 
 def validate_with_great_expectations(
     ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
-    """Return the report of `validate_runs`, `with_suites`."""
+    """Run `validate_runs`, and add the Great Expectations suites to its report."""
     return with_suites(ledger, runs, validate_runs(ledger, runs, on_progress))
 
 
 def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -> ValidationReport:
-    """Return the report on the ledger of an experiment with the library's suites and results.
+    """Return a ledger validation report with the Great Expectations suites and results added.
 
     Raises:
-        ValidationFailed: the library cannot check an expectation, or contradicts the report.
+        ValidationFailed: Great Expectations cannot evaluate an expectation, or contradicts the
+            report.
     """
     return _with_suites(ledger, Checked.of(runs), report) if runs else report
 
 
 def with_suites_in(workspace: Path, runs: Checked, report: ValidationReport) -> ValidationReport:
-    """Do what `with_suites` does, in a process that has not opened the ledger."""
+    """Like `with_suites`, but for a process that has not opened the ledger."""
     with opened(workspace) as (_, ledger):
         return _with_suites(ledger, runs, report)
 
@@ -86,23 +91,23 @@ def _with_suites(ledger: Ledger, runs: Checked, report: ValidationReport) -> Val
     by_table = dict[str, list[Judged]]()
     with imported_quietly() as library:
         for rule in {rule.name: rule for rule in report.rules}.values():
-            own_failures = [
+            rule_failures = [
                 failure for failure in report.failed if failure.expectation == rule.name
             ]
             suite = (
                 by_table.setdefault(rule.table, []) if rule.name in rules.on_columns else counted
             )
-            suite.append(Judged(rule, Total(_expectation(rules, rule.name)), own_failures))
+            suite.append(Judged(rule, Total(_expectation(rules, rule.name)), rule_failures))
         _evaluate(ledger, batches_of_frames(library)(_violations(runs.n, counted)), counted)
         if by_table:
             _check_columns(ledger, rules, runs.batches, by_table)
     for rule, total, failures in (
-        each for suite in (counted, *by_table.values()) for each in suite
+        entry for suite in (counted, *by_table.values()) for entry in suite
     ):
         if total.success == bool(failures):
             reason = f"Great Expectations and the query disagree on the rule {rule.name!r}"
             raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
-    suites = (suite_result(f"ledger-{table}", table, each) for table, each in by_table.items())
+    suites = (suite_result(f"ledger-{table}", table, suite) for table, suite in by_table.items())
     return replace(report, suites=(suite_result("ledger", "violations by run", counted), *suites))
 
 
@@ -118,12 +123,15 @@ def _expectation(rules: LedgerRules, name: str) -> Any:
 
 
 def _violations(n_runs: int, judged: Sequence[Judged]) -> Any:
-    """Return a data frame with the number of violations by run and rule. Runs with any come first."""
+    """Return a data frame of violation counts by run and rule. Runs with violations come first."""
     import pandas as pd
 
-    counts = {each.rule.name: {f.run_id: f.violations for f in each.failures} for each in judged}
-    broken = list(dict.fromkeys(key for own in counts.values() for key in own))
-    columns = {name: [own.get(key, 0) for key in broken] for name, own in counts.items()}
+    counts = {entry.rule.name: {f.run_id: f.violations for f in entry.failures} for entry in judged}
+    broken = list(dict.fromkeys(key for counts_by_run in counts.values() for key in counts_by_run))
+    columns = {
+        name: [counts_by_run.get(key, 0) for key in broken]
+        for name, counts_by_run in counts.items()
+    }
     return pd.DataFrame(columns, dtype="int64").reindex(range(n_runs), fill_value=0)
 
 
@@ -136,7 +144,7 @@ def _check_columns(
     with _source(reading_url(ledger.engine)) as source:
         for number, runs in enumerate(batches, 1):
             for table, judged in by_table.items():
-                if any(each.rule.status != NOT_CHECKED for each in judged):
+                if any(entry.rule.status != NOT_CHECKED for entry in judged):
                     query = rules.views[table].format(batch=f"({runs})")
                     asset = source.add_query_asset(f"{table}, part {number}", query)
                     batch = asset.add_batch_definition_whole_table("all").get_batch()

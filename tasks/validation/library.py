@@ -21,13 +21,14 @@ def imported_quietly() -> Iterator[Any]:
         warnings.simplefilter("ignore")
         import great_expectations
 
-        # It sets this one to INFO, which would reach a caller who has asked for warnings only.
+        # The import sets this logger to INFO, whose records would reach a caller who asked for
+        # warnings only.
         logging.getLogger("great_expectations.data_context.types.base").setLevel(logging.NOTSET)
         yield great_expectations
 
 
 def import_library() -> None:
-    """Import Great Expectations ahead of its use, with what its first context would import."""
+    """Import Great Expectations in advance, including the modules that its first context needs."""
     with imported_quietly() as great_expectations:
         new_context(great_expectations)
 
@@ -40,7 +41,7 @@ def new_context(great_expectations: Any, **options: Any) -> Any:
 
 
 def batches_of_frames(great_expectations: Any) -> Callable[[pd.DataFrame], Any]:
-    """Return a function that makes a batch of a data frame. Only its latest batch can be used."""
+    """Return a function that wraps a data frame as a batch. Only the latest batch is usable."""
     asset = (
         new_context(great_expectations).data_sources.add_pandas("runs").add_dataframe_asset("rows")
     )
@@ -49,8 +50,11 @@ def batches_of_frames(great_expectations: Any) -> Callable[[pd.DataFrame], Any]:
 
 
 def error_of(outcome: Any) -> str | None:
-    """Return why the library could not evaluate an expectation, without any query that follows."""
+    """Return the error that prevented evaluating an expectation, or None.
+
+    Only the first line of each message is kept, which omits any SQL query.
+    """
     info = outcome.exception_info or {}
     errors = [info] if "raised_exception" in info else info.values()
-    texts = {str(each["exception_message"]) for each in errors if each["raised_exception"]}
-    return "; ".join(sorted({text.strip().partition("\n")[0] for text in texts})) or None
+    messages = {str(error["exception_message"]) for error in errors if error["raised_exception"]}
+    return "; ".join(sorted({message.strip().partition("\n")[0] for message in messages})) or None

@@ -1,13 +1,13 @@
-"""Which rows an expectation must see together.
+"""Determine which rows must be in the same batch when an expectation is evaluated.
 
-Great Expectations judges whatever batch it is given. To be quick, we give it the rows of many runs
+Great Expectations evaluates whatever batch it is given. For speed, we pass it the rows of many runs
 at once, but only where that cannot change a verdict. For example, on the table `steps`:
 
-- "each value is between 0 and 1" judges each row by itself, so any rows can share a batch;
-- "the mean is below 5" or "the values increase" must see all steps of one run, and no others.
+- "each value is between 0 and 1" checks each row independently, so any rows can share a batch;
+- "the mean is below 5" or "the values increase" needs all steps of one run, and no other rows.
 
-The table `runs` has one row for each run. There, a mean is that of a point, and `mostly` or a
-z-score refers to the whole experiment.
+The table `runs` has one row for each run. In that table, a mean is taken over the runs of a point,
+and `mostly` or a z-score refers to the whole experiment.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from enum import Enum, auto
 from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 
 NAMES_ROWS = re.compile(r"expect_(column_(pair_)?values?|multicolumn|compound|select_column)_")
-"""Expectations whose failure lies in certain rows, unlike that of a mean."""
+"""Matches the expectations whose failures can be traced to specific rows, unlike a mean."""
 COMPARES_ROWS = (
     "expect_column_values_to_be_unique",
     "expect_compound_columns_to_be_unique",
@@ -32,14 +32,14 @@ FINDS_OUTLIERS = (
 
 
 class Scope(Enum):
-    """What one verdict is about."""
+    """The set of rows to which one verdict applies."""
 
     ROW = auto()
-    """Each row by itself, so that any rows can share a batch."""
+    """Each row is checked independently, so any rows can share a batch."""
     GROUP = auto()
-    """The table of a run; in the table `runs`, a point."""
+    """All rows of one run. In the table `runs`, all rows of one point."""
     EXPERIMENT = auto()
-    """Shares and outliers in the table `runs`."""
+    """All rows of the table `runs`. Used for proportions (`mostly`) and outliers."""
 
 
 def scope_of(expectation: OwnExpectation) -> Scope:
@@ -52,7 +52,7 @@ def scope_of(expectation: OwnExpectation) -> Scope:
 
 
 def is_final(expectation: OwnExpectation) -> bool:
-    """Return whether a run that fails it will also fail when there are more runs."""
+    """Return whether a run that fails the expectation will still fail after more runs are added."""
     if expectation.table != RUNS:
         return True
     return bool(NAMES_ROWS.match(expectation.type)) and not _is_relative(expectation)

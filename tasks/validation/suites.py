@@ -1,4 +1,4 @@
-"""Join the library's results for many batches into one result of a suite, in its own JSON."""
+"""Merge the Great Expectations results of many batches into one suite result, as JSON."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ COUNTS = ("element_count", "missing_count", "unexpected_count")
 
 
 class Total:
-    """The result of one expectation in all batches so far.
+    """The accumulated result of one expectation over all batches so far.
 
-    Counts add up. An observed value is that of the first batch that has failed, or else of the first.
+    Counts are summed. The observed value comes from the first failed batch, or from the first batch
+    if none has failed.
     """
 
     def __init__(self, expectation: Any) -> None:
@@ -34,7 +35,7 @@ class Total:
         self._observed: dict[str, Any] | None = None
 
     def add(self, outcome: Any) -> None:
-        """Add the library's result for a batch."""
+        """Add the Great Expectations result for a batch."""
         result = outcome.result
         if self._observed is None or (self.success and not outcome.success):
             self._observed = {} if "element_count" in result else dict(result)
@@ -46,18 +47,21 @@ class Total:
             del self._examples[MAX_EXAMPLES:]
 
     def result(self) -> dict[str, Any]:
-        """Return the fields of the library's result format BASIC."""
-        found = {**(self._observed or {}), **self._counts}
+        """Return the fields of the Great Expectations result format BASIC."""
+        fields = {**(self._observed or {}), **self._counts}
         n, n_missing, n_unexpected = (self._counts[key] for key in COUNTS)
         if n > n_missing:
-            found["unexpected_percent"] = 100 * n_unexpected / (n - n_missing)
-            found["unexpected_percent_total"] = 100 * n_unexpected / n
-            found["partial_unexpected_list"] = self._examples
-        return found
+            fields["unexpected_percent"] = 100 * n_unexpected / (n - n_missing)
+            fields["unexpected_percent_total"] = 100 * n_unexpected / n
+            fields["partial_unexpected_list"] = self._examples
+        return fields
 
 
 def _with_floats(value: Any) -> Any:
-    """PostgreSQL's sums are decimals. To convert one, the library inspects the whole stack."""
+    """Convert the decimals in a value, such as PostgreSQL's sums, to floats.
+
+    Great Expectations would inspect the whole call stack for each decimal that it converts.
+    """
     if isinstance(value, list | tuple):
         return [_with_floats(part) for part in value]
     if isinstance(value, dict):
@@ -66,7 +70,7 @@ def _with_floats(value: Any) -> Any:
 
 
 class Judged(NamedTuple):
-    """A rule, with what the library has made of it and the runs that fail it."""
+    """A rule, with its Great Expectations result and the runs that fail it."""
 
     rule: RuleResult
     total: Total
@@ -74,7 +78,10 @@ class Judged(NamedTuple):
 
 
 def suite_result(name: str, table: str, judged: Sequence[Judged]) -> SuiteResult:
-    """Return a suite and its result. An expectation without rows has no result: it has not passed."""
+    """Return a suite and its result.
+
+    An expectation that had no rows to check gets no result, so that it does not count as passed.
+    """
     with imported_quietly() as great_expectations:
         results = [
             great_expectations.core.ExpectationValidationResult(
@@ -97,22 +104,22 @@ def suite_result(name: str, table: str, judged: Sequence[Judged]) -> SuiteResult
             if rule.status != NOT_CHECKED
         ]
         n = len(results)
-        n_met = sum(each.success for each in results)
-        whole = great_expectations.core.ExpectationSuiteValidationResult(
-            success=n_met == n,
+        n_passed = sum(item.success for item in results)
+        suite_validation = great_expectations.core.ExpectationSuiteValidationResult(
+            success=n_passed == n,
             results=results,
             suite_name=name,
             statistics={
                 "evaluated_expectations": n,
-                "successful_expectations": n_met,
-                "unsuccessful_expectations": n - n_met,
-                "success_percent": 100 * n_met / n if n else None,
+                "successful_expectations": n_passed,
+                "unsuccessful_expectations": n - n_passed,
+                "success_percent": 100 * n_passed / n if n else None,
             },
             meta={
                 "great_expectations_version": great_expectations.__version__,
                 "not_checked": {r.name: r.reason for r, _, _ in judged if r.status == NOT_CHECKED},
             },
         )
-        expectations = [each.total.expectation for each in judged]
+        expectations = [item.total.expectation for item in judged]
         suite = great_expectations.ExpectationSuite(name, expectations, meta={"table": table})
-        return SuiteResult(suite.to_json_dict(), whole.to_json_dict())
+        return SuiteResult(suite.to_json_dict(), suite_validation.to_json_dict())

@@ -1,12 +1,13 @@
-"""Give the rows of a table to Great Expectations in batches, and trace failures to their runs.
+"""Pass the rows of a table to Great Expectations in batches, and trace failures to their runs.
 
-A call of the library for each run would be slow, and all rows at once may not fit into memory. So
-the table is read a run at a time, as `Part`s. An expectation that needs a run's whole table gets
-each part by itself. For one that judges single rows, parts are joined up to `ROWS_AT_ONCE` rows
-(see `scope`).
+One call per run would be slow, and all rows together may not fit in memory. The table is therefore
+read one run at a time, as `Part` objects. An expectation that needs a run's whole table is
+evaluated on each part separately. For an expectation that checks single rows, parts are joined into
+batches of about `ROWS_AT_ONCE` rows (see `scope`).
 
-The library answers with the positions of the unexpected rows. For example, two runs have 100 rows
-each, and position 130 is unexpected: `Check` then blames the second run, and names its row 30.
+Great Expectations returns the positions of the unexpected rows. For example, if two runs have 100
+rows each and position 130 is unexpected, `Check` attributes the failure to row 30 of the second
+run.
 """
 
 from __future__ import annotations
@@ -37,11 +38,11 @@ ROWS_AT_ONCE = 250_000
 PARTS_AT_ONCE = 2_000
 MAX_VALUE = 200
 PLACES = ("step", "Step", "agent")
-"""Columns that say where a row is."""
+"""Columns that locate a row in an error message."""
 
 
 class Check:
-    """A user's expectation, and what it has found so far."""
+    """A user's expectation, with its results so far."""
 
     def __init__(self, own: OwnExpectation, expectation: Any) -> None:
         self.own = own
@@ -49,13 +50,13 @@ class Check:
         self.total = Total(expectation)
         self.n_rows = 0
         self.n_runs_without_rows = 0
-        self._first = dict[str, str]()
+        self._first_detail = dict[str, str]()
         self._violations = Counter[str]()
         self.errors: list[str | None] = []
-        """For each batch, why the library could not apply the rule."""
+        """For each batch, the error that prevented evaluating the expectation, or None."""
 
     def add(self, outcome: Any, parts: Sequence[Part], n_rows: int) -> None:
-        """Take the library's result for a batch of these parts."""
+        """Add the Great Expectations result for a batch that consists of `parts`."""
         self.total.add(outcome)
         result = outcome.result
         if "element_count" in result:
@@ -64,35 +65,45 @@ class Check:
         self.errors.append(None if outcome.success else error_of(outcome))
         if outcome.success:
             return
-        if places := result.get("unexpected_index_list"):
-            self._blame_rows(parts, np.sort(places))
-        elif places := result.get("partial_unexpected_index_list"):
+        if positions := result.get("unexpected_index_list"):
+            self._blame_rows(parts, np.sort(positions))
+        elif positions := result.get("partial_unexpected_index_list"):
             (part,) = parts
-            self._blame(part.runs[0], self._row(part, places[0]), result["unexpected_count"])
+            self._blame(
+                part.runs[0], self._describe_row(part, positions[0]), result["unexpected_count"]
+            )
         else:
             where = "the runs of its point" if self.own.table == RUNS else "its table"
             error = shortened(error_of(outcome) or "", MAX_VALUE)
-            detail = f"cannot be checked: {error}" if error else f"{_observed(result)} in {where}"
-            for run in {run for part in parts for run in part.runs} - self._first.keys():
+            detail = (
+                f"cannot be checked: {error}"
+                if error
+                else f"{_describe_observed(result)} in {where}"
+            )
+            for run in {run for part in parts for run in part.runs} - self._first_detail.keys():
                 self._blame(run, detail, 1)
 
-    def _blame_rows(self, parts: Sequence[Part], places: Any) -> None:
+    def _blame_rows(self, parts: Sequence[Part], positions: Any) -> None:
         starts = np.cumsum([0, *(len(part.rows) for part in parts[:-1])])
-        by_part = np.split(places, np.searchsorted(places, starts[1:]))
-        for part, start, own in zip(parts, starts, by_part, strict=True):
+        by_part = np.split(positions, np.searchsorted(positions, starts[1:]))
+        for part, start, part_positions in zip(parts, starts, by_part, strict=True):
             if len(part.runs) > 1:
-                for place in own - start:
-                    self._blame(part.runs[place], self._row(part, place), 1)
-            elif len(own):
-                self._blame(part.runs[0], self._row(part, own[0] - start), len(own))
+                for position in part_positions - start:
+                    self._blame(part.runs[position], self._describe_row(part, position), 1)
+            elif len(part_positions):
+                self._blame(
+                    part.runs[0],
+                    self._describe_row(part, part_positions[0] - start),
+                    len(part_positions),
+                )
 
     def _blame(self, run: str, detail: str, n: int) -> None:
-        self._first.setdefault(run, detail)
+        self._first_detail.setdefault(run, detail)
         self._violations[run] += int(n)
 
-    def _row(self, part: Part, place: int) -> str:
+    def _describe_row(self, part: Part, position: int) -> str:
         def value(column: str) -> str:
-            return shortened(str(part.rows[column].iloc[place]), MAX_VALUE)
+            return shortened(str(part.rows[column].iloc[position]), MAX_VALUE)
 
         values = ", ".join(f"{name} is {value(name)}" for name in self.own.columns)
         if self.own.table == RUNS:
@@ -101,15 +112,16 @@ class Check:
             return f"step {value('step')} (from 0): {values}"
         where = ", ".join(f"{name} {value(name)}" for name in PLACES if name in part.rows)
         if not where:
-            where = f"row {part.rows.index[place]} (from 0)"
+            where = f"row {part.rows.index[position]} (from 0)"
         return f"{where}: {values}"
 
     def judged(self, runs: Sequence[Run]) -> Judged:
         """Return the verdict, with the failures in the order of the runs."""
-        own = self.own
-        keys = (run.run_key for run in runs if run.run_key in self._first)
+        expectation = self.own
+        keys = (run.run_key for run in runs if run.run_key in self._first_detail)
         failures = [
-            Failure.first_of(own.name, k, self._violations[k], self._first[k]) for k in keys
+            Failure.first_of(expectation.name, k, self._violations[k], self._first_detail[k])
+            for k in keys
         ]
         status = status_of(self.n_rows, has_failed=bool(failures))
         reason = None
@@ -117,67 +129,86 @@ class Check:
             reason = "no run has values to check"
         elif self.n_runs_without_rows:
             reason = f"no rows to check in {self.n_runs_without_rows:,} of {len(runs):,} runs"
-        reason = "; ".join(filter(None, [reason, unseen_steps(runs, own.table)])) or None
+        reason = "; ".join(filter(None, [reason, unseen_steps(runs, expectation.table)])) or None
         rule = RuleResult(
-            own.name, own.table, self.n_rows, status, reason, own.level, own.description
+            expectation.name,
+            expectation.table,
+            self.n_rows,
+            status,
+            reason,
+            expectation.level,
+            expectation.description,
         )
         return Judged(rule, self.total, failures)
 
 
-def _observed(result: Mapping[str, Any]) -> str:
-    """Say what an expectation on a whole column or table has found."""
+def _describe_observed(result: Mapping[str, Any]) -> str:
+    """Describe the value that an expectation on a whole column or table observed."""
     lists = {word: result.get(f"partial_{word}_list") for word in ("unexpected", "missing")}
-    of_set = " and ".join(f"{word} {values}" for word, values in lists.items() if values)
-    return shortened(of_set or f"found {result.get('observed_value', 'no such column')}", MAX_VALUE)
+    set_difference = " and ".join(f"{word} {values}" for word, values in lists.items() if values)
+    return shortened(
+        set_difference or f"found {result.get('observed_value', 'no such column')}", MAX_VALUE
+    )
 
 
 def check_table(
     great_expectations: Any, ledger: Ledger, runs: Sequence[Run], checks: Sequence[Check]
 ) -> list[str]:
-    """Apply checks to the table that they all name, and return the columns that any run has."""
+    """Apply checks that all refer to the same table. Return the columns that any run has.
+
+    Args:
+        great_expectations: The imported Great Expectations module.
+        ledger: The ledger from which the rows are read.
+        runs: The runs to check.
+        checks: The checks, at least one. They accumulate their results in place.
+    """
     if (table := checks[0].own.table) == RUNS:
         return TableChecks(great_expectations, checks).check_runs(runs)
-    together = defaultdict[tuple[str, ...], list[Check]](list)
+    check_groups = defaultdict[tuple[str, ...], list[Check]](list)
     columns = list[str]()
     for check in checks if runs else ():  # the series of a function may differ in length
-        together[tuple(check.own.columns) if table == STEPS else ()].append(check)
-    for group in together.values():
+        check_groups[tuple(check.own.columns) if table == STEPS else ()].append(check)
+    for group in check_groups.values():
         columns = TableChecks(great_expectations, group).check_each_run(ledger, runs, table)
     return columns
 
 
 class TableChecks:
-    """The checks of one table. A column that a run lacks has missing values there."""
+    """The checks of one table. A column that a run lacks is filled with missing values."""
 
     def __init__(self, great_expectations: Any, checks: Sequence[Check]) -> None:
         self._library = great_expectations
         self._batch_of = batches_of_frames(great_expectations)
         self._checks = {scope: [c for c in checks if c.scope is scope] for scope in Scope}
-        self._read = list(dict.fromkeys(name for check in checks for name in check.own.columns))
+        self._needed_columns = list(
+            dict.fromkeys(name for check in checks for name in check.own.columns)
+        )
 
     def check_runs(self, runs: Sequence[Run]) -> list[str]:
         """Check the table `runs`, and return its columns."""
-        every = table_of_runs(runs)
-        names = list(every.rows.columns)
-        every = self._complete(every)
+        all_runs = table_of_runs(runs)
+        names = list(all_runs.rows.columns)
+        all_runs = self._with_missing_columns(all_runs)
         for check in (*self._checks[Scope.ROW], *self._checks[Scope.EXPERIMENT]):
-            self._ask(check, [every])
+            self._run_check(check, [all_runs])
         points = defaultdict[int, list[Run]](list)
         for run in runs if self._checks[Scope.GROUP] else ():
             points[run.point].append(run)
         for part in map(table_of_runs, points.values()):
-            self._check_group(self._complete(part), list(part.rows.columns))
+            self._check_group(self._with_missing_columns(part), list(part.rows.columns))
         return names
 
     def check_each_run(self, ledger: Ledger, runs: Sequence[Run], table: str) -> list[str]:
-        """Check another table, and return the columns that any run has."""
-        known: dict[str, None] = {}
+        """Check a table other than `runs`, and return the columns that any run has."""
+        seen_columns: dict[str, None] = {}
         waiting = list[Part]()
         n_waiting = 0
-        places = PLACES[:1] if table == STEPS else PLACES
-        for stored, names in read_table(ledger, runs, table, dict.fromkeys([*places, *self._read])):
-            known |= dict.fromkeys(names)
-            part = self._complete(stored)
+        location_columns = PLACES[:1] if table == STEPS else PLACES
+        for stored, names in read_table(
+            ledger, runs, table, dict.fromkeys([*location_columns, *self._needed_columns])
+        ):
+            seen_columns |= dict.fromkeys(names)
+            part = self._with_missing_columns(stored)
             self._check_group(part, names)
             if not len(part.rows):
                 for check in self._checks[Scope.ROW]:
@@ -190,23 +221,23 @@ class TableChecks:
                     waiting = []
                     n_waiting = 0
         self._check_rows(waiting)
-        return list(known)
+        return list(seen_columns)
 
-    def _complete(self, part: Part) -> Part:
-        lacking = [name for name in self._read if name not in part.rows]
+    def _with_missing_columns(self, part: Part) -> Part:
+        lacking = [name for name in self._needed_columns if name not in part.rows]
         return (
             Part(part.runs, part.rows.reindex(columns=[*part.rows, *lacking])) if lacking else part
         )
 
     def _check_rows(self, parts: Sequence[Part]) -> None:
-        """Only parts with the same types share a batch, since pandas would convert the others."""
-        alike = defaultdict[tuple[Any, ...], list[Part]](list)
+        """Run the row checks. Only parts with equal dtypes share a batch, to avoid conversions."""
+        parts_by_dtypes = defaultdict[tuple[Any, ...], list[Part]](list)
         for part in parts:
-            alike[tuple(part.rows.dtypes.items())].append(part)
-        for same in alike.values():
-            rows = pd.concat([part.rows for part in same], ignore_index=True)
+            parts_by_dtypes[tuple(part.rows.dtypes.items())].append(part)
+        for group in parts_by_dtypes.values():
+            rows = pd.concat([part.rows for part in group], ignore_index=True)
             for check in self._checks[Scope.ROW]:
-                self._ask(check, same, rows)
+                self._run_check(check, group, rows)
 
     def _check_group(self, part: Part, names: list[str]) -> None:
         for check in self._checks[Scope.GROUP]:
@@ -217,13 +248,13 @@ class TableChecks:
                 check.add(outcome, [part], len(part.rows))
             elif "row_count" in check.own.type:
                 check.add(self._validate(check, part.rows), [part], len(part.rows))
-            elif n := self._n_selected(check, part):
+            elif n := self._count_selected(check, part):
                 check.add(self._validate(check, part.rows), [part], n)
             else:
                 check.n_runs_without_rows += len(part.runs)
 
-    def _n_selected(self, check: Check, part: Part) -> int:
-        """Return how many rows meet the expectation's condition, and have a value if it needs one."""
+    def _count_selected(self, check: Check, part: Part) -> int:
+        """Count the rows that meet the expectation's condition, excluding nulls that it ignores."""
         rows = part.rows[check.own.columns]
         if "column" in check.own.kwargs and "null" not in check.own.type:
             rows = rows.dropna(subset=str(check.own.kwargs["column"]))
@@ -233,19 +264,22 @@ class TableChecks:
             value=0, row_condition=condition
         )
         outcome = self._batch_of(rows).validate(counting)
-        return int(outcome.result.get("observed_value", len(rows)))  # or the check fails too
+        # If counting fails, the check will fail too.
+        return int(outcome.result.get("observed_value", len(rows)))
 
-    def _ask(self, check: Check, parts: Sequence[Part], joined: pd.DataFrame | None = None) -> None:
+    def _run_check(
+        self, check: Check, parts: Sequence[Part], joined: pd.DataFrame | None = None
+    ) -> None:
         rows = parts[0].rows if joined is None else joined
         outcome = self._validate(check, rows)
         if len(parts) > 1 and error_of(outcome):  # one run's value must not fail the others
             for part in parts:
-                self._ask(check, [part])
+                self._run_check(check, [part])
         else:
             check.add(outcome, parts, len(rows))
 
     def _validate(self, check: Check, rows: pd.DataFrame) -> Any:
-        """Return the library's result. It lists every unexpected row if they may be of several runs."""
+        """Evaluate a check. The result lists all unexpected rows if they may span several runs."""
         is_mixed = check.scope is Scope.ROW or check.own.table == RUNS
         form = {
             "result_format": "COMPLETE" if is_mixed else "SUMMARY",

@@ -1,7 +1,7 @@
-"""Read the table that a user's expectation names, a run at a time.
+"""Read the table that a user's expectation refers to, one run at a time.
 
-Unlike the tables of results, these include quarantined runs, and keep each run's own types and
-units: what is checked must not depend on the other runs, or on an earlier verdict.
+Unlike the result tables, these tables include quarantined runs, and keep each run's original types
+and units. The data that is checked must not depend on the other runs or on an earlier verdict.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Part(NamedTuple):
 
 
 def table_names(runs: Sequence[Run]) -> list[str]:
-    """Return the tables that any of the runs has."""
+    """Return the names of the tables that any of the runs has."""
     return [
         RUNS,
         STEPS,
@@ -64,9 +64,15 @@ def table_of_runs(runs: Sequence[Run]) -> Part:
 def read_table(
     ledger: Ledger, runs: Sequence[Run], name: str, wanted: Collection[str]
 ) -> Iterator[tuple[Part, list[str]]]:
-    """Yield the wanted columns that each run's table has, and the names of all its columns.
+    """Yield, for each run, the wanted columns of its table and the names of all its columns.
 
-    A run without the table has no rows.
+    A run that does not have the table yields no rows.
+
+    Args:
+        ledger: The ledger that holds the runs.
+        runs: The runs to read.
+        name: The name of the table.
+        wanted: The columns to read, if the table has them.
 
     Raises:
         WorkspaceError: a file is missing or damaged.
@@ -84,28 +90,31 @@ def read_table(
             yield Part([run.run_key], pd.DataFrame()), []
             continue
         with _opened(ledger, run, name) as file:
-            names = [each for each in file.schema_arrow.names if each != "replicate"]
+            names = [column for column in file.schema_arrow.names if column != "replicate"]
             rows = _frame(file.read([n for n in names if n in wanted], use_threads=False))
         yield Part([run.run_key], rows), names
 
 
 def unseen_steps(runs: Sequence[Run], table: str) -> str | None:
-    """Say so if a table lacks steps, so that a passed check claims no more than it has seen."""
+    """Return a caveat if a table omits steps, or None, so that a passed check is not overstated."""
     for run in runs:
-        own = descriptions(run.details)
-        if table not in own or own[table].last_step is None or table.endswith(FINAL_AGENTS):
+        tables = descriptions(run.details)
+        if table not in tables or tables[table].last_step is None or table.endswith(FINAL_AGENTS):
             continue
-        every = run.config.get("collect", {}).get("every")
-        if every != 1 and (every or not table.endswith("model")):
-            kept = "the last step" if every in (None, -1) else f"one step in {every}"
+        interval = run.config.get("collect", {}).get("every")
+        if interval != 1 and (interval or not table.endswith("model")):
+            kept = "the last step" if interval in (None, -1) else f"one step in {interval}"
             return f"only {kept} is kept; to check all, set collect.every=1"
-        if (final := table.removesuffix("agents") + FINAL_AGENTS) in own:
+        if (final := table.removesuffix("agents") + FINAL_AGENTS) in tables:
             return f"the state at the end is in the table {final}"
     return None
 
 
 def _frame(table: pa.Table) -> pd.DataFrame:
-    """Lists, such as positions, become tuples: pandas would take equal arrays for different values."""
+    """Convert a table to a data frame, with lists (such as positions) as tuples.
+
+    pandas would treat equal arrays as different values.
+    """
     rows: pd.DataFrame = table.to_pandas(integer_object_nulls=True)
     for name in (field.name for field in table.schema if pa.types.is_list(field.type)):
         rows[name] = pd.Series(map(_as_tuple, table[name].to_pylist()), dtype=object)
@@ -119,21 +128,26 @@ def _as_tuple(value: object) -> object:
 def _steps(
     ledger: Ledger, runs: Sequence[Run], wanted: Collection[str]
 ) -> Iterator[tuple[int, pd.DataFrame]]:
-    """Yield the steps that each run has taken. Those of a function end with its longest wanted series."""
+    """Yield the ID and the step table of each run.
+
+    For a function model, the table has the length of the longest wanted series.
+    """
     horizons = {run.id: run.horizon for run in runs}
-    if (own := OwnEntries.of(model_of(runs[0])).step_metrics(ledger, list(horizons))) is not None:
-        for number, horizon in horizons.items():
-            rows = own[(own["run"] == number) & (own["step"] < horizon)]
-            yield number, rows.drop(columns="run").sort_values("step", ignore_index=True)
+    if (
+        step_metrics := OwnEntries.of(model_of(runs[0])).step_metrics(ledger, list(horizons))
+    ) is not None:
+        for run_id, horizon in horizons.items():
+            rows = step_metrics[(step_metrics["run"] == run_id) & (step_metrics["step"] < horizon)]
+            yield run_id, rows.drop(columns="run").sort_values("step", ignore_index=True)
         return
     lengths = {run.id: run.details.get(LENGTH) for run in runs}
-    for number, stored in read_series(ledger, horizons):
+    for run_id, stored in read_series(ledger, horizons):
         series = under_own_names(stored, ["step"])
-        read = [each for name, each in series.items() if name in wanted]
-        n = lengths[number]
-        n = max(map(len, read or series.values()), default=0) if n is None else n
-        padded = {k: np.append(each, np.full(n, np.nan))[:n] for k, each in series.items()}
-        yield number, pd.DataFrame({"step": np.arange(n), **padded})
+        wanted_series = [values for name, values in series.items() if name in wanted]
+        n = lengths[run_id]
+        n = max(map(len, wanted_series or series.values()), default=0) if n is None else n
+        padded = {k: np.append(values, np.full(n, np.nan))[:n] for k, values in series.items()}
+        yield run_id, pd.DataFrame({"step": np.arange(n), **padded})
 
 
 @contextmanager

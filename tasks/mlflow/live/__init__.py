@@ -1,6 +1,7 @@
 """Show an experiment in MLflow while it is simulated.
 
-The driver (`updates`) only tells a second process (`..publisher`) which runs have changed. That one reads
-them from the ledger (`tally`) and writes to MLflow (`display`). Publication completes the same MLflow
-runs (`..completion`). Without a publication, a file (`..reminders`) sees to it that they are ended.
+The driver (`updates`) only sends the keys of changed runs to a second process (`..publisher`). That
+process reads the runs from the ledger (`tally`) and writes to MLflow (`display`). The final
+publication completes the same MLflow runs (`..completion`). If there is no publication, a reminder
+file (`..reminders`) ensures that the runs are ended.
 """

@@ -1,4 +1,4 @@
-"""Write the live runs of an experiment to MLflow, and end those that no publication has completed."""
+"""Write an experiment's live runs to MLflow, and end the runs that no publication completed."""
 
 from __future__ import annotations
 
@@ -58,14 +58,15 @@ if TYPE_CHECKING:
     from mlflow.entities import RunInfo
 
 POINTS_AT_FIRST = 50
+"""Maximum number of points in the first update."""
 POINTS_AT_ONCE = 10
-"""Points in the first update and in each later one. MLflow needs a request for each."""
+"""Maximum number of points in each later update. MLflow needs one request per point."""
 WHOLE = -1
-"""Stands for the experiment's own run among the indexes of points."""
+"""The point index that represents the experiment's parent run."""
 
 
 class _Place(NamedTuple):
-    """Where the runs are in MLflow, and what was there."""
+    """The location of the runs in MLflow, and the live runs that already existed there."""
 
     group: str
     owner: Owner
@@ -73,7 +74,7 @@ class _Place(NamedTuple):
 
 
 class Display:
-    """The live runs of an experiment. What an update cannot send is sent by the next."""
+    """The live runs of an experiment. Data that one update cannot send is sent by the next."""
 
     def __init__(self, tally: Tally, tracking: TrackingConfig, reminder: Path) -> None:
         """Begin with nothing sent."""
@@ -85,23 +86,23 @@ class Display:
         self._runs: dict[int, RunInfo] = {}
         self._sent: dict[int, Mapping[str, float]] = {}
         self._waiting: dict[int, None] = {}
-        """The points in which runs have ended since they were sent, in that order."""
-        self._explained: set[str] = set()
-        """The runs whose description has an error."""
+        """An ordered set of the points in which runs have ended since the point was last sent."""
+        self._showing_error: set[str] = set()
+        """The IDs of the MLflow runs whose description already shows an error."""
 
     def update(self, changed: Iterable[str], n_planned: int) -> None:
-        """Read the runs with these keys, and send the experiment's counts and some of its points.
+        """Read the runs with the keys `changed`, and send the total counts and some points.
 
         Raises:
-            QuorumlabError: MLflow or the ledger does not answer.
+            QuorumlabError: MLflow or the ledger does not respond.
         """
         tally = self._tally
         self._waiting |= dict.fromkeys(tally.read(changed))
         if all(point.is_published for point in tally.points.values()):
             return
         keys = tally.main_keys()
-        due = {index: self._values(index, keys) for index in self._next_points()}
-        whole = self._result(list(tally.points.values()), keys) | counts(tally.states)
+        due = {index: self._point_metrics(index, keys) for index in self._next_points()}
+        whole = self._result_metric(list(tally.points.values()), keys) | counts(tally.states)
         whole[PLANNED] = n_planned
         if whole != self._sent.get(WHOLE):
             due = {WHOLE: whole} | due
@@ -112,36 +113,38 @@ class Display:
             with mlflow_client(
                 self._tracking, self._workspace, MlflowUnwatched, n_runs=n_runs
             ) as client:
-                place = self._place = self._place or self._look(client)
+                place = self._place = self._place or self._locate_runs(client)
                 if WHOLE not in self._runs:  # the points are nested in it
                     due = {WHOLE: whole} | due
                 for index, values in due.items():
                     self._send(client, place, index, values)
         except ServiceUnavailable:
-            self._place = None  # an answer may be lost, or a user has deleted a run
+            self._place = None  # a response may have been lost, or a user deleted a run
             raise
 
-    def _values(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
-        """Return the metrics of a point, or none before a run has ended.
+    def _point_metrics(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
+        """Return the metrics of a point, or an empty dict if none of its runs has ended.
 
-        MLflow's comparison opens on the metric that was logged first, also after the final results
-        have come. So that is the one which will hold the final mean.
+        MLflow's comparison page opens on the metric that was logged first, even after the final
+        results are added. The first metric is therefore the one that will hold the final mean.
         """
         point = self._tally.points[index]
-        if not any(point.states[each] for each in ENDED):
+        if not any(point.states[state] for state in ENDED):
             return {}
         means = {MEAN + key: point.means.get(name, math.nan) for name, key in keys.items()}
-        return self._result([point], keys) | means | counts(point.states)
+        return self._result_metric([point], keys) | means | counts(point.states)
 
-    def _result(self, points: Sequence[PointTally], keys: Mapping[str, str]) -> dict[str, float]:
-        """Return the mean of the first result over some points, as soon as its name is known."""
+    def _result_metric(
+        self, points: Sequence[PointTally], keys: Mapping[str, str]
+    ) -> dict[str, float]:
+        """Return the `Result/` metric, averaged over `points`, or {} until its name is known."""
         if (name := first_result(keys, points[0].first)) is None:
             return {}
         means = [point.means[name] for point in points if name in point.means]
         return {RESULT + keys[name]: statistics.mean(means) if means else math.nan}
 
     def _next_points(self) -> list[int]:
-        """Return the points with a new error or new results first, and then those that MLflow lacks."""
+        """Return the points to send: those with a new error or results, then unsent points."""
         points = self._tally.points
         shown = {
             index: point
@@ -150,11 +153,13 @@ class Display:
         }
         self._waiting = {index: None for index in self._waiting if index in shown}
         due = list(self._waiting | {index: None for index in shown if index not in self._sent})
-        explained = {index for index, run in self._runs.items() if run.run_id in self._explained}
-        due.sort(key=lambda index: index in explained or not points[index].error)
+        with_shown_error = {
+            index for index, run in self._runs.items() if run.run_id in self._showing_error
+        }
+        due.sort(key=lambda index: index in with_shown_error or not points[index].error)
         return sorted(due[: POINTS_AT_ONCE if self._sent else POINTS_AT_FIRST])
 
-    def _look(self, client: MlflowClient) -> _Place:
+    def _locate_runs(self, client: MlflowClient) -> _Place:
         ledger = self._tally.ledger
         workspace = self._workspace
         experiment = find_experiment(ledger, self._tally.name)
@@ -192,13 +197,13 @@ class Display:
         )
         points = self._tally.points.values() if index == WHOLE else [self._tally.points[index]]
         error = next((point.error for point in points if point.error), "")
-        if error and run.run_id not in self._explained:
-            self._explain(client, place, run.run_id, self._outline(index), error)
+        if error and run.run_id not in self._showing_error:
+            self._show_error(client, place, run.run_id, self._outline(index), error)
         self._runs[index] = run
         self._sent[index] = values
         self._waiting.pop(index, None)
 
-    def _explain(
+    def _show_error(
         self, client: MlflowClient, place: _Place, run: str, content: Content, error: str
     ) -> None:
         """Put an error at the start of a run's description."""
@@ -207,10 +212,10 @@ class Display:
         wanted = self._tags(place, replace(content, note=with_error(content.note, error)))
         tags = tags_to_update(client.get_run(run), wanted)
         client.log_batch(run, tags=[RunTag(*tag) for tag in tags.items()])
-        self._explained.add(run)
+        self._showing_error.add(run)
 
     def _open(self, client: MlflowClient, place: _Place, content: Content) -> RunInfo:
-        """Continue the live run that an earlier command has left, or create one."""
+        """Resume a live run left by an earlier command, or create a new live run."""
         if (run := place.earlier.find(content)) is not None:
             client.set_tag(run.info.run_id, SHOWN_BY, self._reminder.name)
             if content.parent:
@@ -227,9 +232,10 @@ class Display:
 
 
 def end_runs(ledger: Ledger, file: Path) -> None:
-    """End the runs that a reminder stands for, and remove it.
+    """End the MLflow runs that a reminder file refers to, and remove the file.
 
-    Those that no publication will ever complete are deleted, unless a user has added to them.
+    Live runs that no publication will ever complete are deleted, unless a user has added data to
+    them.
 
     Raises:
         QuorumlabError: MLflow cannot be reached from here, or the file is damaged.
@@ -241,15 +247,18 @@ def end_runs(ledger: Ledger, file: Path) -> None:
         with mlflow_client(tracking, workspace, MlflowUnwatched) as client:
             are_needed = _awaits_publication(ledger, reminder.tags[BEGAN])
             runs = search_runs(client, reminder.group, BEGAN, reminder.tags[BEGAN])
-            # A parent comes last, since it stays while it has children.
+            # Handle the parent last, because it is kept as long as it has children.
             for run in sorted(runs, key=lambda run: run.data.tags.get(KIND) == KINDS["experiment"]):
-                # No publication is going on while we have the client, but a live run may be resumed.
+                # No publication runs while we hold the client, but another command may have resumed
+                # a live run.
                 is_resumed = is_live(run) and run.data.tags.get(SHOWN_BY, file.name) != file.name
                 if is_resumed or run.data.tags.get(MARK) != reminder.tags[MARK]:
                     continue
                 end_run(client, run)
                 if is_live(run) and not are_needed:
-                    with optional_files(client, tracking, run.info.run_id, []):  # in doubt it stays
+                    with optional_files(
+                        client, tracking, run.info.run_id, []
+                    ):  # keep the run on error
                         if not additions_to(client, run.info.run_id, None, ()):
                             with unless_forbidden():
                                 client.delete_run(run.info.run_id)
@@ -258,7 +267,7 @@ def end_runs(ledger: Ledger, file: Path) -> None:
 
 def _awaits_publication(ledger: Ledger, began: str) -> bool:
     return any(
-        each.state not in ENDED or has_run(ledger, each.name, IS_UNPUBLISHED)
-        for each in ledger.experiments()
-        if repr(each.created_at) == began
+        experiment.state not in ENDED or has_run(ledger, experiment.name, IS_UNPUBLISHED)
+        for experiment in ledger.experiments()
+        if repr(experiment.created_at) == began
     )

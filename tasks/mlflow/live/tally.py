@@ -1,4 +1,4 @@
-"""Counts and means of an experiment so far. A finished run is read from the ledger only once."""
+"""Running counts and means of an experiment. Each finished run is read from the ledger once."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ from quorumlab.tasks.mlflow.descriptions import error_of_run
 
 @dataclass
 class PointTally:
-    """The runs of a point so far."""
+    """The running counts and means of a point."""
 
     first: RunRecord
     states: Counter[str] = field(default_factory=Counter)
     means: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
     n_values: Counter[str] = field(default_factory=Counter)
     is_published: bool = True
-    """Whether MLflow has its final result already."""
+    """Whether MLflow already has the point's final result."""
     error: str = ""
-    """Why the first of its runs has failed, in Markdown."""
+    """The error of the point's first failed run, in Markdown."""
 
     def add(self, record: RunRecord) -> None:
         """Add a finished run to the means."""
@@ -45,7 +45,7 @@ class PointTally:
 
 
 class Tally:
-    """The runs of an experiment so far."""
+    """The running counts and means of an experiment."""
 
     def __init__(self, ledger: Ledger, name: str, *, has_means: bool) -> None:
         """Begin with nothing read."""
@@ -58,14 +58,17 @@ class Tally:
         self._unread: dict[str, None] = {}
         self._has_read_all = False
         self._ended: set[int] = set()
-        """The points that `read` is to return. They are kept if it fails halfway."""
+        """The points for the next `read` to return. They are kept if a read fails halfway."""
         self._metrics: dict[str, None] = {}
         self._meanings = Meanings()
         self._with_units: dict[str, RunRow] = {}
-        """The first run with each set of units. They keep the unit of a mean the same."""
+        """The first run with each set of units, used to keep the unit of each mean constant."""
 
     def read(self, changed: Iterable[str]) -> list[int]:
-        """Read the runs with these keys, or all at first. Return the points in which runs have ended."""
+        """Read the changed runs, and return the indexes of the points in which runs have ended.
+
+        The first call reads all runs of the experiment.
+        """
         self._unread |= dict.fromkeys(changed)
         unread = list(self._unread) if self._has_read_all else keys_in_order(self.ledger, self.name)
         for keys in in_parts(unread):
@@ -77,7 +80,7 @@ class Tally:
         return sorted(ended)
 
     def _read(self, keys: Sequence[str]) -> None:
-        """Add some runs. Only so many are in memory at once."""
+        """Add one chunk of runs to the tally. Reading in chunks limits memory use."""
         rows = self.ledger.runs_of(self.name, keys=keys)
         firsts = {row.point: row for row in reversed(rows) if row.point not in self.points}
         needed = [row for row in rows if self._is_in_mean(row) or firsts.get(row.point) is row]
@@ -95,7 +98,8 @@ class Tally:
     def main_keys(self) -> dict[str, str]:
         """Return MLflow's key of each main metric."""
         keys = mlflow_keys(self._metrics, [*BOUNDS, *RANGES])
-        # Runs have a length only if they are read together with one that stopped early.
+        # Records have the length metric only if they are read together with a run that stopped
+        # early.
         named = tuple(name for name in self._meanings.named if name != LENGTH)
         return {name: keys[name] for name in replace(self._meanings, named=named).main(keys)}
 
@@ -104,11 +108,11 @@ class Tally:
 
     def _count(self, row: RunRow) -> None:
         point = self.points[row.point]
-        before = self._state_of.get(row.run_key)
+        previous_state = self._state_of.get(row.run_key)
         for states in (self.states, point.states):
             states[row.state] += 1
-            if before is not None:
-                states[before] -= 1
+            if previous_state is not None:
+                states[previous_state] -= 1
         if row.error and not point.error:
             point.error = error_of_run(row.run_key, point.first.label, row.state, row.error)
         point.is_published &= row.published and row.has_result

@@ -1,11 +1,12 @@
-"""The driver's part of live updates: it notes which runs change, and a thread passes that on.
+"""The driver's side of live updates: track which runs change, and send their keys from a thread.
 
-The driver must not wait for MLflow while it schedules runs. So `_Changes` only collects the keys of
-runs, and every ten seconds a thread sends them to a child process, the `Messenger`, which talks to
-MLflow. The same child publishes the final results, since it has imported MLflow by then.
+The driver must not wait for MLflow while it schedules runs. `_Changes` therefore only collects run
+keys, and every ten seconds a thread sends them through a `Messenger` to the child process that
+calls MLflow. The same child publishes the final results, because it has already imported MLflow.
 
-A *reminder* is a file in the workspace that stands for live runs which MLflow still shows as running.
-If the driver is killed, a later command finds the reminder and ends those runs (`ending_left_runs`).
+A *reminder* is a file in the workspace that refers to live runs which MLflow still shows as
+running. If the driver is killed, a later command finds the reminder and ends those runs
+(`ending_left_runs`).
 """
 
 from __future__ import annotations
@@ -28,19 +29,19 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session
 EVERY_SECONDS = 10.0
 """Time before the first update, and between two updates."""
 MANY_POINTS = 20
-"""From this many points on, a publisher saves time even if it must import everything first."""
+"""With at least this many points, a publisher saves time even if it must import everything."""
 INTERRUPTED_SECONDS = 1.0
 """Replaces `END_SECONDS` after Ctrl-C."""
 
 
 class _Changes:
-    """Stands in for a listener, and keeps the keys of the runs that are planned or have ended."""
+    """A proxy for a listener that collects the keys of the runs that are planned or have ended."""
 
     def __init__(self, listener: ProgressListener) -> None:
         self._listener = listener
         self._keys = deque[str]()
         self._n_replicates: dict[int, int] | None = None
-        """The number of each point's replicates in the plan of the last round."""
+        """The number of replicates of each point in the previous round's plan."""
         self.n_planned = 0
         self.n_points = 0
         self.has_simulated = False
@@ -49,10 +50,13 @@ class _Changes:
         return getattr(self._listener, name)
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """Keep the keys that a round adds. The first update reads all runs, so it needs none."""
+        """Collect the keys that a round adds, except in the first round.
+
+        The first update reads all runs, so it needs no keys.
+        """
         if self._n_replicates is not None:
             for runs in plan.runs.by_point:
-                is_whole = plan.replicates is None  # or the plan has only the runs of its round
+                is_whole = plan.replicates is None  # otherwise the plan has only its round's runs
                 n_known = self._n_replicates.get(runs.point, 0) if is_whole else 0
                 self._keys.extend(runs[n_known:].run_keys())
         self._n_replicates = {runs.point: len(runs) for runs in plan.runs.by_point}
@@ -74,10 +78,13 @@ class _Changes:
 
 
 class LiveUpdates:
-    """Shows an experiment in MLflow. At the end of its block, runs that were not published are ended."""
+    """A context manager that shows an experiment's progress in MLflow.
+
+    On exit, it ends the MLflow runs that were not published.
+    """
 
     def __init__(self, session: Session) -> None:
-        """Start nothing yet."""
+        """Initialize the state without starting a thread or process."""
         self._session = session
         self._stopped = threading.Event()
         self._starting = threading.Lock()
@@ -93,7 +100,8 @@ class LiveUpdates:
         with self._reminder:
             if not self.has_runs:
                 self.kill()
-            if self.has_runs:  # also if the process has just begun with them
+            # Check again: the process may have begun to create runs just before the kill.
+            if self.has_runs:
                 is_interrupted = error is not None and not isinstance(error, Exception)
                 self._end_runs(
                     self._reminder, INTERRUPTED_SECONDS if is_interrupted else END_SECONDS
@@ -108,7 +116,7 @@ class LiveUpdates:
 
     @property
     def publisher(self) -> Messenger | None:
-        """The process that has made the updates, if it can publish the results too."""
+        """The process that sent the updates, if it is still alive to publish the results."""
         return None if self._messenger is None or self._messenger.wait(0) else self._messenger
 
     def forget_runs(self) -> None:
@@ -127,13 +135,15 @@ class LiveUpdates:
         try:
             threading.Thread(target=self._send, args=[changes], name="mlflow", daemon=True).start()
             yield replace(session, listener=cast("ProgressListener", changes))
-            is_alone = session.config.executor.runs_in_driver
-            is_worth_it = fork_server() is not None or changes.n_points >= MANY_POINTS
-            if changes.has_simulated and is_worth_it and not is_alone:
+            runs_in_driver = session.config.executor.runs_in_driver
+            saves_time = fork_server() is not None or changes.n_points >= MANY_POINTS
+            if changes.has_simulated and saves_time and not runs_in_driver:
                 try:
                     self._start()
                 except OSError as error:
-                    LOG.info("no process for MLflow starts, so this one publishes: %s", error)
+                    LOG.info(
+                        "cannot start a process for MLflow, so the driver publishes: %s", error
+                    )
         finally:
             with self._starting:
                 self._stopped.set()
@@ -157,7 +167,7 @@ class LiveUpdates:
             self._note(f"live updates in MLflow have stopped: {error}. The experiment goes on")
 
     def _note(self, text: str) -> None:
-        """Show only a note. The final publication warns if MLflow is still away then."""
+        """Show a note, not a warning. The final publication warns if MLflow is still down."""
         if not self._stopped.is_set():
             self._session.note(text)
 
@@ -169,7 +179,7 @@ class LiveUpdates:
             return self._messenger
 
     def kill(self) -> None:
-        """End the process now, and leave the runs as they are."""
+        """Kill the publisher process, leaving its MLflow runs unchanged."""
         if self._messenger is not None:
             self._messenger.kill()
 
