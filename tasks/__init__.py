@@ -1,23 +1,25 @@
 """The stages of an experiment, and the services that they use.
 
-A *stage* is a plain function in a module of its own. `flows.experiment` calls the stages in order, and
-`prefect` wraps them as Prefect's tasks. A `session.Session` gives a stage the ledger, the log and the
-progress display, and `outcome` has the values that one stage passes to the next.
+A *stage* is a plain function, and each stage has a separate module. `flows.experiment` calls the
+stages in order, and the package `prefect` wraps them as Prefect tasks. A `session.Session` gives a
+stage access to the ledger, the log and the progress display. `outcome` defines the values that one
+stage passes to the next.
 
-    plan           turns points into runs, each with its key
-    name           says what the experiment's name means in the ledger (`history`)
-    register       enters the experiment and its runs in the ledger
-    simulate       executes the runs without a result (`execution`)
+    plan           turns points into runs, and computes the run keys
+    name           looks up the experiment's name in the ledger (`history`)
+    register       adds the experiment and its runs to the ledger
+    simulate       executes the runs that have no result yet (`execution`)
     validate       checks the stored runs (`validation`)
-    read_results   reads the runs, and records how the experiment has ended
-    compare        asks the study's method for its findings
+    read_results   reads the runs, and records the experiment's final state
+    compare        computes the findings with the study's method
     write_results  writes tables, charts and the report (`report`)
     publish        sends the results to MLflow (`mlflow`)
 
-Results travel from `simulate` to the later stages through the ledger, and not in memory. So after a
-kill at run 70 of 100, the same command goes through all stages again, simulates the 30 missing runs,
-and gives the answer of all 100.
+Results pass from `simulate` to the later stages through the ledger, not in memory. If a command is
+killed after 70 of 100 runs, repeating the command therefore goes through all stages again,
+simulates the 30 missing runs, and reports the answer for all 100.
 
-`child_process` starts workers and quorumlab's other child processes, if possible as forks
-(`fork_servers`). `prepared_pool` has children that call slow libraries, and `monitoring` measures.
+`child_process` starts workers and quorumlab's other child processes, as forks if possible
+(`fork_servers`). `prepared_pool` provides child processes that call slow libraries. `monitoring`
+collects logs and measures resource usage.
 """

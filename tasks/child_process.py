@@ -1,10 +1,12 @@
-"""One of our modules as a child process: a worker, a helper, Prefect's server, MLflow or the link to Ray.
+"""Run a quorumlab module as a child process.
 
-This is the one place that decides how a child starts. If the driver has a fork server, the child is
-a fork of it, and has its imports. Otherwise it is a new interpreter. In both cases, the function
-`main` of the module runs, in a session of its own and with the environment that it is given.
+Workers, helpers, the Prefect server, the MLflow publisher and the link to Ray all start here. If
+the driver has a fork server, the child is forked from that server and inherits its imported
+modules. Otherwise the child is a new interpreter. In both cases the module's `main` function runs
+in a new session, with the given environment variables.
 
-Both sides send Python objects over a socket. If either dies, the other notices at once.
+Parent and child exchange Python objects over a socket. If either process dies, the other notices
+immediately.
 """
 
 from __future__ import annotations
@@ -26,12 +28,15 @@ from quorumlab.sim_core.system.machine.forked import ForkedProcess
 from quorumlab.tasks.fork_servers import fork_server
 
 DEATH_SECONDS = 10.0
-"""How long a process whose socket has closed may take to end."""
+"""How long to wait for a process to exit after its socket has closed."""
 LAST_BYTES = 65_536
 
 
 class ChildProcess:
-    """The parent's end. The child has a session of its own, so Ctrl-C reaches only the command."""
+    """The parent's handle to a child process.
+
+    The child runs in a separate session, so Ctrl-C reaches only the parent.
+    """
 
     def __init__(
         self,
@@ -42,28 +47,35 @@ class ChildProcess:
         on_line: Callable[[str], None] | None = None,
         is_small: bool = False,
     ) -> None:
-        """Start the child. Messages may be sent before it is ready. `on_line` gets what it prints.
+        """Start the child process. Messages may be sent before the child is ready.
 
-        The child keeps `shared_files` open. One that `is_small` inherits only a worker's libraries.
+        Args:
+            module: Name of the module whose `main` function runs in the child.
+            *arguments: Command-line arguments for the child.
+            environment: The child's environment variables. Defaults to those of this process.
+            shared_files: File descriptors that stay open in the child.
+            on_line: Called with each line that the child prints. If None, the end of the output is
+                stored in `printed` instead.
+            is_small: Fork from the server that has imported only the libraries that workers need.
 
         Raises:
-            OSError: the system starts no process.
+            OSError: the operating system cannot start the process.
         """
         self.printed = ""
-        """The end of what it has printed, once it has ended."""
-        self.connection, theirs = Pipe()
-        with theirs, ExitStack() as on_failure, ExitStack() as after_start:
+        """The last part of the child's output. It is set when the child exits."""
+        self.connection, child_end = Pipe()
+        with child_end, ExitStack() as on_failure, ExitStack() as after_start:
             on_failure.enter_context(self.connection)
             self._output: IO[bytes]
-            printing: IO[bytes]
-            if on_line is None:  # a file outlasts the parent
-                self._output = printing = tempfile.TemporaryFile()  # noqa: SIM115
+            child_output: IO[bytes]
+            if on_line is None:  # unlike a pipe, a file outlives the parent
+                self._output = child_output = tempfile.TemporaryFile()  # noqa: SIM115
             else:
-                reading, writing = os.pipe()
-                self._output = os.fdopen(reading, "rb")
-                printing = after_start.enter_context(os.fdopen(writing, "wb"))
+                read_fd, write_fd = os.pipe()
+                self._output = os.fdopen(read_fd, "rb")
+                child_output = after_start.enter_context(os.fdopen(write_fd, "wb"))
             on_failure.enter_context(self._output)
-            files = [printing.fileno(), theirs.fileno(), *shared_files]
+            files = [child_output.fileno(), child_end.fileno(), *shared_files]
             variables = dict(os.environ if environment is None else environment)
             self._process = _start(module, arguments, variables, files, is_small=is_small)
             on_failure.pop_all()
@@ -73,37 +85,46 @@ class ChildProcess:
 
     @property
     def exit_code(self) -> int | None:
-        """None while it runs, and negative after a signal."""
+        """The exit code: None while the child runs, and negative if a signal killed it."""
         return self._process.returncode
 
     @property
     def last_line(self) -> str:
-        """What it has printed last, once it has ended."""
+        """The last line of the child's output, available after the child has exited."""
         return self.printed.strip().rpartition("\n")[2]
 
     def wait(self, seconds: float) -> bool:
-        """Return whether it ends within some time."""
+        """Wait up to `seconds` for the child to exit, and return whether it has exited."""
         return self._ended.wait(max(0.0, seconds))
 
     def hang_up(self) -> None:
-        """Tell it that nothing more comes. A thread that waits for its answer gets an error."""
-        with suppress(OSError), socket.socket(fileno=os.dup(self.connection.fileno())) as ours:
-            ours.shutdown(socket.SHUT_RDWR)
+        """Shut down the socket, to signal to the child that no more messages will come.
+
+        A thread that is waiting for the child's reply gets an exception.
+        """
+        with (
+            suppress(OSError),
+            socket.socket(fileno=os.dup(self.connection.fileno())) as parent_end,
+        ):
+            parent_end.shutdown(socket.SHUT_RDWR)
 
     def kill(self) -> None:
-        """End it now, with the processes of its group."""
+        """Kill the child and all other processes in its process group."""
         if self._process.returncode is None:
-            with suppress(ProcessLookupError, PermissionError):  # it has just ended
+            with suppress(ProcessLookupError, PermissionError):  # the child has just exited
                 os.killpg(self.pid, signal.SIGKILL)
         self.wait(DEATH_SECONDS)
 
     def close(self) -> None:
-        """End it and close the socket, which no thread may be using any more."""
+        """Kill the child and close the socket. No thread may still be using the socket."""
         self.kill()
         self.connection.close()
 
     def cause_of_death(self) -> str:
-        """Once its socket has closed, return its exit code or signal, and its last line."""
+        """Describe the child's exit code or signal, and its last line of output.
+
+        Call this after the child's socket has closed.
+        """
         self.wait(DEATH_SECONDS)
         self.kill()
         exit_code = self._process.wait()
@@ -134,10 +155,14 @@ def _start(
     *,
     is_small: bool,
 ) -> ForkedProcess | subprocess.Popen[bytes]:
-    """Start a module. `files` are its output, its end of the socket, and any others that it keeps open."""
+    """Start a module in a new process, as a fork if possible.
+
+    `files` holds the descriptors of the child's output, of its end of the socket, and of any other
+    files that stay open in the child.
+    """
     if (server := fork_server(is_small=is_small)) is not None:
         order = {"module": module, "arguments": arguments, "environment": environment}
-        with suppress(OSError):  # the server was killed, and an interpreter does the same
+        with suppress(OSError):  # the fork server was killed, so use a new interpreter
             return ForkedProcess(server, order | {"folder": str(Path.cwd())}, files)
     output, connection, *shared = files
     return subprocess.Popen(  # noqa: S603 - our own program
@@ -152,5 +177,5 @@ def _start(
 
 
 def from_parent() -> tuple[Connection, list[str]]:
-    """In the child, return its end of the socket, and its arguments."""
+    """Return the child's end of the socket and its arguments. Call this in the child process."""
     return Connection(int(sys.argv[1])), sys.argv[2:]

@@ -1,4 +1,4 @@
-"""The stage `compare`: what the study has found."""
+"""The stage `compare`: compute the findings of the study."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from quorumlab.tasks.session import Session
 
 
 def compare_points(session: Session, outcome: Outcome, search: object = None) -> Outcome:
-    """Return the outcome with the findings of its method.
+    """Return a copy of the outcome with the findings of the study's method.
 
-    `search` is ignored: the configuration says whether it is one.
+    `search` is ignored, because the configuration determines whether the study is a search.
     """
     del search
     with session.stage("compare", "analysing the results"):
-        experiment = session.experiment()  # another command may have changed it since it was read
+        experiment = session.experiment()  # read it again: another command may have changed it
         experiment.state = outcome.state
         experiment.points = outcome.results.point_descriptions
-        so_far = History(session.ledger, experiment, outcome.results)
-        return replace(outcome, conclusion=findings_of(method_of(session.config), so_far))
+        history = History(session.ledger, experiment, outcome.results)
+        return replace(outcome, conclusion=findings_of(method_of(session.config), history))

@@ -1,6 +1,6 @@
-"""Say how large the tables of runs will be, and refuse what the disk cannot hold.
+"""Estimate the size of the tables that runs produce, and check that they fit on the disk.
 
-`tasks/register.py` asks this for a model whose runs may have tables.
+`tasks/register.py` calls this module if the model's runs may produce tables.
 """
 
 from __future__ import annotations
@@ -28,45 +28,53 @@ from quorumlab.sim_core.text.messages import listed
 
 MOST_POINTS = 12
 ENOUGH_SECONDS = 0.5
-"""The first and the last point are tried. If the user asks for more steps, so are others within this time."""
+"""Time budget for measuring the table sizes of further points.
+
+The last point is measured first, then the first point. If the user has chosen which steps to keep,
+other points follow until this time is used up. If not, even the first point is skipped once the
+time is used up.
+"""
 MOST_SECONDS = 30.0
-"""A point that takes longer is left out of the estimate."""
+"""A point that takes longer than this to measure is left out of the estimate."""
 NOTABLE_BYTES = 100e6
 
 
 def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
-    """Return what to say about the tables of the runs that are still to be simulated, if anything.
+    """Return a note about the table sizes of the runs to be simulated, or an empty string.
 
     Raises:
-        ConfigurationError: they would not fit on the disk, or exceed the limit of a run.
+        ConfigurationError: the tables would not fit on the disk, or would exceed the size limit for
+            one run.
     """
-    points = {own.point: own for own in runs.by_point}
-    sizes = _sizes({point: specs[0] for point, specs in points.items()})
+    points = {point_runs.point: point_runs for point_runs in runs.by_point}
+    sizes = _measure_table_sizes({point: specs[0] for point, specs in points.items()})
     if not sizes:
         return ""
     weights = [len(points[point]) for point in sizes]
     kept, whole, least = (
-        round(len(runs) * fmean(of_points, weights))
-        for of_points in zip(*((s.kept, s.whole, s.least) for s in sizes.values()), strict=True)
+        round(len(runs) * fmean(point_sizes, weights))
+        for point_sizes in zip(*((s.kept, s.whole, s.least) for s in sizes.values()), strict=True)
     )
     first = next(iter(sizes.values()))
-    place = config.workspace.expanduser().absolute()
+    workspace = config.workspace.expanduser().absolute()
     free = free_bytes(config)
     copies = 1 + _n_checkpoints(config, runs[0].spec)
-    also = " with their checkpoints" if copies > 1 else ""
-    room = free / copies
-    if kept > room and (first.is_chosen or not first.may_end_early):
+    checkpoint_note = " with their checkpoints" if copies > 1 else ""
+    free_per_copy = free / copies
+    if kept > free_per_copy and (first.is_chosen or not first.may_end_early):
         advice = "Run fewer replicates or steps, or choose a workspace on a larger disk"
-        if least < room:
-            every = math.ceil(2 * whole / (room - least)) if 4 * least < room else -1
+        if least < free_per_copy:
+            every = (
+                math.ceil(2 * whole / (free_per_copy - least)) if 4 * least < free_per_copy else -1
+            )
             advice += f". Or keep fewer steps, as with collect.every={every}"
         raise ConfigurationError(
-            f"the tables of {len(runs):,} runs would take about {decimal(copies * kept)}{also}, but {place} has "
-            f"{decimal(free)} free",
+            f"the tables of {len(runs):,} runs would take about {decimal(copies * kept)}"
+            f"{checkpoint_note}, but {workspace} has {decimal(free)} free",
             key="collect.every",
             advice=advice,
         )
-    largest = max(sizes.values(), key=lambda each: each.share_of_limit)
+    largest = max(sizes.values(), key=lambda size: size.share_of_limit)
     if largest.share_of_limit > 1 and largest.is_chosen and largest.kept > largest.least:
         every = math.ceil(2 * largest.share_of_limit * largest.whole / largest.kept)
         raise ConfigurationError(
@@ -80,7 +88,7 @@ def note_on_tables(config: ExperimentConfig, runs: PlannedRuns) -> str:
             f"{decimal(whole)} in the new runs; for that, set collect.every=1"
         )
     if first.is_chosen or kept > NOTABLE_BYTES:
-        return f"about {decimal(copies * kept)}{also}, of {decimal(free)} that are free"
+        return f"about {decimal(copies * kept)}{checkpoint_note}, of {decimal(free)} that are free"
     return ""
 
 
@@ -91,31 +99,34 @@ def free_bytes(config: ExperimentConfig) -> int:
 
 
 def _n_checkpoints(config: ExperimentConfig, spec: RunSpec) -> int:
-    """Return how many checkpoints a run is sure to keep. Each holds a copy of the run's tables."""
+    """Return the minimum number of checkpoints that a run keeps.
+
+    Each checkpoint holds a copy of the run's tables.
+    """
     if spec.times_checkpoints or getattr(config, "checkpoints", None) is False:
         return 0
     return min(2, math.ceil(spec.steps / spec.checkpoint_every))
 
 
-def _sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:
-    every = list(points)
+def _measure_table_sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:
+    all_points = list(points)
     began = time.monotonic()
-    found = dict[int, TableSizes]()
-    spread = every[:: max(1, len(every) // MOST_POINTS)]
-    for number, point in enumerate(dict.fromkeys([*every[-1:], *spread])):
-        is_chosen = any(each.is_chosen for each in found.values())
+    sizes_by_point = dict[int, TableSizes]()
+    sampled_points = all_points[:: max(1, len(all_points) // MOST_POINTS)]
+    for number, point in enumerate(dict.fromkeys([*all_points[-1:], *sampled_points])):
+        is_chosen = any(size.is_chosen for size in sizes_by_point.values())
         is_late = time.monotonic() > began + ENOUGH_SECONDS
         if (number > 1 and (is_late or not is_chosen)) or (is_late and not is_chosen):
             break
         spec = points[point].resolved()
         model = Recording.of(spec.model)
-        poll = partial(_expect_time, time.monotonic() + min(spec.max_seconds, MOST_SECONDS))
+        poll = partial(_check_deadline, time.monotonic() + min(spec.max_seconds, MOST_SECONDS))
         if model.may_have_tables(spec.config) and (sizes := model.table_sizes(spec.config, poll)):
-            found[point] = sizes
-    return found
+            sizes_by_point[point] = sizes
+    return sizes_by_point
 
 
-def _expect_time(deadline: float) -> None:
+def _check_deadline(deadline: float) -> None:
     if time.monotonic() > deadline:
         raise ModelFailed("it takes too long to try")
 
@@ -125,6 +136,6 @@ def without_result(ledger: Ledger, plan: Plan) -> PlannedRuns:
     finished: set[str] = set()
     for specs in parts_of(run.spec for run in plan.runs):
         with ledger.reading() as connection:
-            found = attempts_at(connection, plan.name, specs)
-        finished.update(s.run_key for s in specs if with_result(s, found.get(s.run_key, ())))
+            attempts = attempts_at(connection, plan.name, specs)
+        finished.update(s.run_key for s in specs if with_result(s, attempts.get(s.run_key, ())))
     return plan.runs.without(finished)

@@ -1,27 +1,30 @@
-"""Forks of the driver, from which its child processes start without importing anything again.
+"""Fork servers, from which child processes start without importing libraries again.
 
-A sweep starts workers, Prefect's server and several helpers. As new interpreters, each would spend
-seconds on importing the libraries that the driver has already. A fork has them at once. But a fork
-also inherits open databases, and locks that are held by threads which it does not have. The driver
-needs most children when it has both, for example to replace a dead worker.
+A sweep starts workers, the Prefect server and several helpers. As new interpreters, each would
+spend seconds importing libraries that the driver has already imported. A fork has these libraries
+immediately. However, a fork also inherits open databases, and locks held by threads that do not
+exist in the fork. The driver starts most children when it already has databases and threads, for
+example to replace a dead worker.
 
-So the driver imports the shared libraries and forks *before* it has a thread, an open database or any
-of the user's code. Such a fork is a *fork server*: it waits, and forks again whenever `ChildProcess`
-asks. For example, `quorumlab run` goes like this (`flows.head_start`):
+The driver therefore imports the shared libraries and forks *before* it starts a thread, opens a
+database or loads any user code. This fork is a *fork server*: it waits, and forks again for each
+request from `ChildProcess`. For example, `quorumlab run` does this (`flows.head_start`):
 
     allow_forks()
     with importing_for_children():    # workers start from this server, and stay small
         import NumPy, pydantic and the worker's modules
-    with importing_for_children():    # Prefect's server, MLflow and the helpers start from this one
+    with importing_for_children():    # the Prefect server, MLflow and helpers start from this one
         import SQLAlchemy, pandas and Prefect
     load the model, open the ledger, start threads
 
-Workers have a server of their own because a run's peak memory includes that of its worker. Python's
-`forkserver` would not help, because it starts a new interpreter, which imports everything again.
-A server ends with the driver, even after a kill: it watches a pipe, its *lifeline*, that the driver holds.
+Workers have a separate fork server because the peak memory of a run includes the memory of its
+worker. Python's `forkserver` would not help, because it starts a new interpreter, which imports
+everything again. A fork server exits with the driver, even if the driver is killed: the server
+watches a pipe, called its *lifeline*, whose other end the driver holds.
 
-Only the command `quorumlab` does this. A notebook, a script or Prefect's worker has run other code
-before, which a fork would inherit. There, and on a Mac, each child is a new interpreter.
+Only the `quorumlab` command uses fork servers. A notebook, a script or a Prefect worker has already
+run other code, whose state a fork would inherit. In those cases, and on macOS, each child is a new
+interpreter.
 """
 
 from __future__ import annotations
@@ -46,77 +49,88 @@ from quorumlab.sim_core.user_models.model_process.fork_server import serve_forks
 from quorumlab.sim_core.user_models.model_process.forking import n_threads
 
 _servers: list[socket.socket] = []
-"""Where the servers take requests, in the order of their start."""
+"""The sockets on which the fork servers receive requests, oldest server first."""
 _lifelines: list[int] = []
-"""Pipes that the system closes when this process ends, however it ends."""
+"""Pipes that the operating system closes when this process exits for any reason."""
 _own_packages: set[str] | None = None
-"""The packages that this command has imported by itself. None if other code may have run."""
+"""The packages that quorumlab itself has imported, or None if other code may have run."""
 
 
 def allow_forks() -> None:
-    """Declare that this process is the command `quorumlab`, and has run no other code."""
+    """Declare that this process is the `quorumlab` command, and has run no other code."""
     global _own_packages
-    _own_packages = _packages() if can_fork() else None
+    _own_packages = _imported_packages() if can_fork() else None
 
 
 @contextmanager
 def importing_for_children(*, keeps_server: bool = True) -> Iterator[None]:
-    """After the imports of this block, keep a fork server that has them, if the rule allows it.
+    """Start a fork server after the imports in this block, if forking is still safe.
 
-    A package that was imported outside such a block may be a plug-in, and so the user's code.
+    Forking is safe if the process has only one thread, and if all packages since `allow_forks` were
+    imported inside such blocks. Any other package may be a plug-in, and thus user code.
+
+    Args:
+        keeps_server: If False, record the block's imports as safe, but start no server.
     """
     global _own_packages
-    is_clean = _own_packages is not None and _packages() <= _own_packages
+    is_clean = _own_packages is not None and _imported_packages() <= _own_packages
     n_modules = len(sys.modules)
     yield
-    _own_packages = _packages() if is_clean else None
+    _own_packages = _imported_packages() if is_clean else None
     if is_clean and keeps_server and len(sys.modules) > n_modules and n_threads() == 1:
-        with suppress(OSError):  # the system has no process to spare; a later start says so
-            _keep_fork_server()
+        with suppress(OSError):  # no process can be created; starting a child will report this
+            _start_fork_server()
 
 
 def may_fork() -> bool:
-    """Return whether `importing_for_children` could still keep a fork server."""
-    return _own_packages is not None and _packages() <= _own_packages
+    """Return whether `importing_for_children` could still start a fork server."""
+    return _own_packages is not None and _imported_packages() <= _own_packages
 
 
 def fork_server(*, is_small: bool = False) -> socket.socket | None:
-    """Return the server with the most imports, or with the fewest; None if there is none."""
+    """Return the socket of a fork server, or None if no server is running.
+
+    Args:
+        is_small: Choose the server with the fewest imports instead of the one with the most.
+    """
     if not _servers:
         return None
     return _servers[0] if is_small else _servers[-1]
 
 
-def _packages() -> set[str]:
-    """Return the top-level names of the imported modules that are no part of Python."""
+def _imported_packages() -> set[str]:
+    """Return the top-level names of the imported modules outside the standard library."""
     names = {name.partition(".")[0] for name in list(sys.modules)}
     return {name for name in names - sys.stdlib_module_names if not name.startswith("_")}
 
 
-def _keep_fork_server() -> None:
-    ours, theirs = socket.socketpair(type=socket.SOCK_DGRAM)
-    lifeline, held = os.pipe()
+def _start_fork_server() -> None:
+    driver_end, server_end = socket.socketpair(type=socket.SOCK_DGRAM)
+    lifeline, lifeline_writer = os.pipe()
     for stream in (sys.stdout, sys.stderr):
-        stream.flush()  # or the fork would hold a copy of what is still in the buffer
-    gc.freeze()  # a collection in a fork would write to all shared pages, and so copy them
+        stream.flush()  # otherwise the fork would inherit a copy of the buffered output
+    gc.freeze()  # garbage collection in a fork would write to all shared pages, and so copy them
     if os.fork() == 0:
-        _serve(theirs, lifeline)
-    theirs.close()
+        _serve(server_end, lifeline)
+    server_end.close()
     os.close(lifeline)
-    _servers.append(ours)
-    _lifelines.append(held)
+    _servers.append(driver_end)
+    _lifelines.append(lifeline_writer)
 
 
 def _serve(requests: socket.socket, lifeline: int) -> NoReturn:
-    """Be a fork server, and then one of its children. Neither may return to the command's code."""
+    """Run the fork server's loop and, in each child that it forks, the requested module.
+
+    Neither the server nor a child may return to the driver's code.
+    """
     exit_code = 1
     try:
         os.setsid()  # Ctrl-C must reach only the driver
-        _forget_the_command(keep={requests.fileno(), lifeline})
+        _reset_process_state(keep={requests.fileno(), lifeline})
         order, files = serve_forks(requests, lifeline)
         os.close(lifeline)
         exit_code = contextvars.Context().run(_run_module, order, files)
-    except BaseException:  # noqa: BLE001 - as at the end of any program
+    except BaseException:  # noqa: BLE001 - print the traceback, as the interpreter would
         traceback.print_exc()
     finally:
         with suppress(OSError, ValueError):
@@ -125,18 +139,19 @@ def _serve(requests: socket.socket, lifeline: int) -> NoReturn:
         os._exit(exit_code)
 
 
-def _forget_the_command(keep: set[int]) -> None:
-    """Give up the command's files and handlers, so that the process is like a new interpreter."""
+def _reset_process_state(keep: set[int]) -> None:
+    """Drop the driver's files and handlers, so that the process resembles a new interpreter."""
     global _own_packages
     _own_packages = None
     _servers.clear()
-    # Objects of the driver still know their descriptors. If these were closed, a new file could get
-    # the same number, and such an object could write to it. So they lead to the null device instead.
-    nowhere = os.open(os.devnull, os.O_RDWR)
-    for file in {int(path.name) for path in Path("/proc/self/fd").iterdir()} - keep - {nowhere}:
-        if os.path.lexists(f"/proc/self/fd/{file}"):  # unless it was that of the listing
-            os.dup2(nowhere, file, inheritable=file <= 2)
-    os.close(nowhere)
+    # Objects inherited from the driver still hold their file descriptors. If the descriptors were
+    # closed, a new file could get the same number, and such an object could write to that file. So
+    # the descriptors are redirected to the null device instead.
+    null_fd = os.open(os.devnull, os.O_RDWR)
+    for file in {int(path.name) for path in Path("/proc/self/fd").iterdir()} - keep - {null_fd}:
+        if os.path.lexists(f"/proc/self/fd/{file}"):  # skip the descriptor used to list the folder
+            os.dup2(null_fd, file, inheritable=file <= 2)
+    os.close(null_fd)
     for number in (signal.SIGINT, *STOP_SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.SIG_DFL)
@@ -150,7 +165,7 @@ def _forget_the_command(keep: set[int]) -> None:
 
 
 def _run_module(order: dict[str, Any], files: list[int]) -> int:
-    """Do what `python -m MODULE CONNECTION ARGUMENTS` does, and return the exit code."""
+    """Do the equivalent of `python -m MODULE CONNECTION ARGUMENTS`, and return the exit code."""
     output, connection, *shared = files
     os.dup2(output, 1)
     os.dup2(output, 2)
@@ -161,8 +176,8 @@ def _run_module(order: dict[str, Any], files: list[int]) -> int:
     os.environ.update(order["environment"])
     os.chdir(order["folder"])
     if numpy_random := sys.modules.get("numpy.random"):
-        numpy_random.seed()  # or all children would draw the same numbers
-    with suppress(OSError):  # `ps` shows the command's line for every fork, and `top` this name
+        numpy_random.seed()  # otherwise all children would draw the same numbers
+    with suppress(OSError):  # `ps` shows the driver's command line, but `top` shows this name
         Path("/proc/self/comm").write_text(order["module"].rpartition(".")[2][:15], "ascii")
     sys.argv = [order["module"], str(connection), *order["arguments"]]
     try:

@@ -1,4 +1,4 @@
-"""The stage `name`: give a plan its name, and find out what that name means in the ledger."""
+"""The stage `name`: give a plan its name, and look up that name in the ledger."""
 
 from __future__ import annotations
 
@@ -16,18 +16,21 @@ from quorumlab.tasks.history.name_use import NameUse, use_of_name
 
 @dataclass(frozen=True)
 class NamedPlan:
-    """An experiment that is ready to run. Nothing of it is written yet."""
+    """An experiment that is ready to run, but has not been written to the workspace yet."""
 
     config: ExperimentConfig
     points: Sequence[Point]
     first: Plan
     """The runs with which the study begins."""
     use: NameUse | None = None
-    """None if no ledger has been asked, as in a new workspace."""
+    """How the name relates to stored experiments.
+
+    It is None if the ledger was not queried, for example in a new workspace.
+    """
     is_complete: bool = False
-    """Whether all its runs are known to have results."""
+    """Whether all runs of the experiment are known to have results."""
     as_submitted: Mapping[str, Any] = field(default_factory=dict)
-    """See `Session`."""
+    """See `Session.as_submitted`."""
 
     @property
     def name(self) -> str:
@@ -36,17 +39,23 @@ class NamedPlan:
 
     @property
     def plan(self) -> Plan:
-        """The first plan, with the points and replicates that stored rounds have added."""
+        """The first plan, plus the points and replicates that stored rounds have added."""
         return self.first if self.use is None else self.use.plan
 
 
 def name_plan(
     config: ExperimentConfig, points: Sequence[Point], plan: Plan, name: str | None = None
 ) -> NamedPlan:
-    """Return a plan under its own name or another one, with what the ledger says about that name.
+    """Name a plan, and look up how that name is used in the ledger.
+
+    Args:
+        config: The experiment's configuration.
+        points: The experiment's points.
+        plan: The runs with which the study begins.
+        name: A new name for the experiment. By default the plan keeps its current name.
 
     Raises:
-        UserError: the workspace cannot be used, or the name is that of another experiment.
+        UserError: the workspace cannot be used, or the name belongs to a different experiment.
     """
     if name is not None:
         config = with_name(config, name)

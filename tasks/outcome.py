@@ -1,4 +1,4 @@
-"""The values that the stages of an experiment pass on."""
+"""The values that the stages of an experiment pass to each other."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, 
 
 @dataclass(frozen=True)
 class SimulationEffort:
-    """What one command has simulated, and how. It is empty if all runs were reused."""
+    """The simulation work that one command has done. It is empty if all runs were reused."""
 
     executions: Mapping[str, Execution] = field(default_factory=dict)
-    """By run key."""
+    """The execution of each run, by run key."""
     executor: str = ""
-    """Where the runs were executed, in words."""
+    """A description of where the runs were executed, such as "2 Ray workers"."""
     batches: tuple[BatchExecution, ...] = ()
     adjustments: tuple[dict[str, Any], ...] = ()
-    """Changes of pace while the machine was short of something."""
+    """The changes to the number and size of batches that resource shortages caused."""
     queue: QueueCounts = field(default_factory=QueueCounts)
 
     @property
     def utilisation(self) -> Utilisation | None:
-        """How busy the workers were; None if there were none."""
+        """How busy the workers were, or None if no batch was executed."""
         return summarised(self.batches) if self.batches else None
 
 
 Effort = SimulationEffort
-"""Its name before 0.3.0, which flows of users may have in their annotations."""
+"""The name of `SimulationEffort` before 0.3.0. Users' flows may have it in type annotations."""
 
 
 @dataclass(frozen=True)
 class Publication:
-    """What MLflow has of an experiment."""
+    """The MLflow runs to which an experiment was published."""
 
     runs: Mapping[str, str]
-    """The MLflow run of each point, by label."""
+    """The MLflow run ID of each point, by label."""
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """State and results of an experiment. Later stages return a copy with their part added."""
+    """The state and results of an experiment. Each later stage returns an extended copy."""
 
     name: str
     key: str
@@ -57,7 +57,7 @@ class Outcome:
     counts: dict[str, int]
     results: ExperimentResults
     conclusion: Findings
-    """Until the stage `compare`, it has only the warnings of the runs."""
+    """The study's findings. Before the stage `compare`, they contain only the runs' warnings."""
     validation: dict[str, Any] | None
     environment: dict[str, Any]
     wall_seconds: float
@@ -65,22 +65,22 @@ class Outcome:
     publication: Publication | None = None
     """None unless the results are in MLflow."""
     folder: Path | None = None
-    """Where its files are written."""
+    """The folder to which the experiment's files are written."""
 
     @property
     def figure(self) -> Path | None:
-        """The picture of the answer, once it is written."""
+        """The path of the chart that shows the answer, or None if it has not been written."""
         file = self.folder and self.folder / self.conclusion.main_files.get("plot", "")
         return file if file and file.is_file() else None
 
     @property
     def warnings(self) -> list[str]:
-        """What speaks against trusting the results."""
+        """The warnings about the results."""
         return list(map(str, self.conclusion.warnings))
 
     @property
     def answer(self) -> Answer | None:
-        """What the study says, in words; None if it was not analysed."""
+        """The study's answer as sentences, or None if the results were not analysed."""
         answer = self.conclusion.answer
         return answer if answer.statements or answer.notes else None
 
@@ -89,7 +89,7 @@ class Outcome:
         """The comparison with the baseline, if there is one."""
         return self.conclusion.comparison
 
-    # The fields of 0.3.0, which flows of users may read.
+    # Fields from release 0.3.0, which users' flows may still read.
     findings = property(lambda self: self.results)
     calibration = property(lambda self: self.conclusion.analyses.get("calibration"))
     optimisation = property(lambda self: self.conclusion.analyses.get("optimisation"))

@@ -1,8 +1,8 @@
-"""The stage `plan`: from a configuration and its points to runs.
+"""The stage `plan`: turn a configuration and its points into runs.
 
-A command plans before its flow starts (`flows/launch.py`), so that mistakes show before Prefect starts.
-The flow's task `plan` then only hands that plan on. The task stays because programs look for it by its
-name.
+A command computes the plan before its flow starts (`flows/launch.py`), so that mistakes are
+reported before Prefect starts. The flow's task `plan` then only passes that plan on. The task is
+kept because other programs look it up by name.
 """
 
 from __future__ import annotations
@@ -21,19 +21,27 @@ from quorumlab.sim_core.runs.slices import settings_of_point
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
-"""A shorter run shows by itself that it is over its limit."""
+"""A certain timeout is refused in advance only if the run would take longer than this.
+
+A shorter run simply starts, and reports its timeout soon enough.
+"""
 
 
 def plan_experiment(
     config: ExperimentConfig, points: Sequence[Point], known: Plan | None = None
 ) -> Plan:
-    """Return the runs of an experiment. Without points, the configuration is the only one.
+    """Return the plan with the runs of an experiment.
 
-    A command plans before it starts its flow, so that a mistake starts nothing. It passes that plan
-    as `known`, and the flow's task `plan` only hands it on to the later tasks.
+    Args:
+        config: The experiment's configuration.
+        points: The experiment's points. If empty, the configuration itself is the only point.
+        known: A plan that is already computed, and is returned unchanged. A command plans before it
+            starts its flow, so that nothing starts if there is a mistake. The flow's task `plan`
+            then only passes that plan to the later tasks.
 
     Raises:
-        UserError: a point or a data file cannot be used, or the runs do not fit into memory or time.
+        UserError: a point or a data file cannot be used, or the runs would exceed the memory or
+            time limit.
     """
     if known is not None:
         return known
@@ -41,7 +49,7 @@ def plan_experiment(
     for runs in plan.runs.by_point:
         _refuse_certain_timeout(runs.pattern)
     if config.named_figures:
-        _expect_figures(config, plan)
+        _check_figures(config, plan)
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan
@@ -50,41 +58,48 @@ def plan_experiment(
 def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
-    """Return an experiment with the settings that its model needs today, if an older release stored it."""
+    """Update the model settings of an experiment that an earlier release has stored.
+
+    Return the configuration and points unchanged if their settings are already current.
+    """
     model = Preparation.of(load_model(config.model))
     stored = config.model_dump(mode="json")
     with planning_cache(config.workspace):
         if (base := model.renewed(stored)) == stored:
             return config, points
-        each = [model.renewed(stored | point.settings) for point in points]
+        point_settings = [model.renewed(stored | point.settings) for point in points]
     return config.with_settings(base), [
         point.model_copy(update={"settings": {k: v for k, v in values.items() if v != base[k]}})
-        for point, values in zip(points, each, strict=True)
+        for point, values in zip(points, point_settings, strict=True)
     ]
 
 
-def _expect_figures(config: ExperimentConfig, plan: Plan) -> None:
+def _check_figures(config: ExperimentConfig, plan: Plan) -> None:
     from quorumlab.sim_core.analysis.comparison.factors import PointResult  # imports NumPy
     from quorumlab.sim_core.findings.figures.of_study import figures_of
     from quorumlab.sim_core.findings.figures.roles import expect_drawable
 
     if config.optimise.factors or config.calibrate.factors:
         raise ConfigurationError(
-            "a search or a calibration draws its own charts. Leave the figures out", key="figures"
+            "a search or a calibration draws its own charts. Remove the setting `figures`",
+            key="figures",
         )
     points = [
         PointResult(point.label, values, {}, point.parts, point.derived)
         for point, values in zip(plan.points, plan.values, strict=True)
     ]
     settings = {
-        point.label: settings_of_point(own.model_dump(mode="json"), point.parts)
-        for point, own in zip(points, plan.configs, strict=True)
+        point.label: settings_of_point(point_config.model_dump(mode="json"), point.parts)
+        for point, point_config in zip(points, plan.configs, strict=True)
     }
     expect_drawable(figures_of(config), points, settings)
 
 
 def _refuse_certain_timeout(spec: RunSpec) -> None:
-    """Refuse a run that cannot reach a checkpoint in time. The clock is only read between steps."""
+    """Reject a run that cannot reach its first checkpoint within the time limit.
+
+    Such a run is rejected in advance because the time limit is only checked between steps.
+    """
     n_steps = min(spec.steps, spec.checkpoint_every)
     seconds = n_steps * Sizing.of(spec.model).least_step_seconds(spec.config) / spec.partitions
     if seconds > max(spec.max_seconds, NOTICED_SECONDS):

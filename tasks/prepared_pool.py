@@ -1,15 +1,15 @@
-"""Let a child process import a slow library and call it, while the driver does something else.
+"""Call a slow library in a child process, while the driver continues with other work.
 
-Great Expectations takes seconds to import, and vl-convert holds the interpreter's lock while it draws.
-In the driver, either would stall the scheduler, and then the answer. So:
+Great Expectations takes seconds to import, and vl-convert holds the global interpreter lock while
+it draws. In the driver, either would stall the scheduler and delay the answer. For example:
 
     DRAWING = PreparedPool(start_engine, most=4)
     DRAWING.start()                          # early: each helper calls `start_engine`
     png = DRAWING.call(as_png, svg)          # later: a free helper does the work
 
-Such a process is a *helper*. Helpers exist only where they can be forks. A new interpreter would
-import more than it saves, and a notebook keeps its imports for the next call anyway.
-Without a helper, `call` does the work itself.
+Such a child process is a *helper*. Helpers are only started if they can be forked. A new
+interpreter would spend more time on imports than it saves, and a notebook keeps its imports for the
+next call anyway. Without a helper, `call` runs the function in the calling process.
 """
 
 from __future__ import annotations
@@ -31,82 +31,103 @@ from quorumlab.tasks.fork_servers import fork_server
 
 LOG = logging.getLogger("quorumlab.experiment")
 NICE = 5
-"""Runs get three times as much of a processor. With a still lower priority, other programs could starve it."""
+"""The helpers' nice value, which gives a run three times as much CPU time as a helper.
+
+With an even lower priority, other programs could starve the helpers.
+"""
 P = ParamSpec("P")
 Result = TypeVar("Result")
 
 
 class PreparedPool:
-    """A few processes that are prepared in the same way. They end with the command."""
+    """A small pool of helpers that all call the same setup function. They exit with the driver."""
 
     def __init__(self, prepare: Callable[[], object], most: int = 1) -> None:
-        """Start nothing yet. There will be at most one helper for each processor."""
+        """Create the pool without starting any helper.
+
+        Args:
+            prepare: The function that each helper calls once, when it starts.
+            most: The maximum number of helpers. There is also at most one helper per processor.
+        """
         self._prepare = prepare
         self._most = most
         self._free = queue.SimpleQueue[ChildProcess | None]()
-        """None stands for a helper that has ended."""
+        """The idle helpers. None marks a helper that has exited."""
         self.n_started = 0
 
     def start(self) -> None:
-        """Start the helpers, unless they have been started or cannot be forks."""
+        """Start the helpers, unless they have already been started or cannot be forked."""
         while fork_server() and self.n_started < min(self._most, usable_processors()):
             try:
                 helper = ChildProcess(__name__)
                 helper.connection.send(self._prepare)
             except OSError as error:
-                LOG.info("no helper starts, so the command does its work: %s", error)
+                LOG.info("cannot start a helper, so the driver does the work itself: %s", error)
                 return
-            atexit.register(helper.close)  # or it would first finish its import
+            # Otherwise the helper would finish its import before exiting.
+            atexit.register(helper.close)
             self._free.put(helper)
             self.n_started += 1
 
     def call(self, work: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
-        """Return the result of a function, which a helper calls if there is one. Any thread may ask.
+        """Call `work` in a helper, or in this process if there is none, and return the result.
+
+        This method is thread-safe.
 
         Raises:
-            QuorumlabError: the function has raised it.
+            QuorumlabError: `work` has raised this exception.
         """
-        if self.n_started and (answer := self._ask((work, arguments, options))) is not None:
+        if (
+            self.n_started
+            and (answer := self._call_in_helper((work, arguments, options))) is not None
+        ):
             result, error = answer
             if error is not None:
                 raise error
             return cast("Result", result)
         return work(*arguments, **options)
 
-    def _ask(self, request: object) -> tuple[Any, QuorumlabError | None] | None:
+    def _call_in_helper(self, request: object) -> tuple[Any, QuorumlabError | None] | None:
         helper = self._free.get()
         answer = None
         try:
             if helper is not None:
                 helper.connection.send(request)
                 answer = helper.connection.recv()
-        except (EOFError, OSError):  # as for lack of memory. A bug will show in the command, too
+        except (EOFError, OSError):
+            # For example, the helper ran out of memory. If the cause is a bug, the bug will also
+            # appear when the driver repeats the call.
             assert helper is not None
-            LOG.info("the command does the work of a helper, whose %s", helper.cause_of_death())
+            LOG.info(
+                "a helper has died, so the driver does the work itself: %s", helper.cause_of_death()
+            )
         finally:
-            if helper is not None and answer is None:  # after Ctrl-C, its answer would come later
+            if helper is not None and answer is None:
+                # After Ctrl-C, the helper would still send a stale reply.
                 helper.close()
             self._free.put(None if answer is None else helper)
         return answer
 
 
 def main() -> None:
-    """Prepare, and then answer each call with its result and its error."""
+    """Run a helper: call the setup function, then reply to each call with its result or error."""
     os.nice(NICE)
-    with suppress(OSError):  # Linux may share the processors among sessions first, and ours is new
+    with suppress(OSError):
+        # With autogrouping, Linux first divides CPU time among sessions, and this process has a new
+        # session.
         Path("/proc/self/autogroup").write_text(str(NICE), "ascii")
-    gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
-    command, _ = from_parent()
-    with suppress(EOFError, ConnectionError):  # the command has ended
-        command.recv()()
+    gc.set_threshold(100_000, 20, 20)  # garbage collection takes an eighth of the import time
+    driver, _ = from_parent()
+    with suppress(EOFError, ConnectionError):  # the driver has exited
+        driver.recv()()
         while True:
-            work, arguments, options = command.recv()
+            work, arguments, options = driver.recv()
             answer: tuple[object, QuorumlabError | None]
             try:
                 answer = work(*arguments, **options), None
             except QuorumlabError as error:
                 answer = None, error
-            command.send(answer)
+            driver.send(answer)
             del work, arguments, options, answer  # they may be large
 
 

@@ -27,9 +27,9 @@ from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs, steps
 
 
 def publish_ahead(session: Session, outcome: Outcome, publisher: Messenger) -> None:
-    """Let the publisher write the points to MLflow while this process writes the files."""
-    if _is_due(outcome):
-        steps_of = partial(_steps_in, session.workspace.folder)
+    """Start writing the points to MLflow in the publisher, while this process writes the files."""
+    if _is_ready_to_publish(outcome):
+        steps_of = partial(_read_steps, session.workspace.folder)
         job = job_of(session, outcome, steps_of)
         publisher.begin_publication(Parcel(job, outcome.results.records))
 
@@ -42,28 +42,37 @@ def publish(
     again: bool = False,
     publisher: Messenger | None = None,
 ) -> Outcome:
-    """Publish to MLflow, and return the outcome with its publication.
+    """Publish the results to MLflow, and return the outcome with its publication.
 
-    If MLflow is unavailable, warn; the next command publishes. Files count as up to date only once
-    MLflow has them. With `again`, MLflow is asked even if the ledger says that it has everything.
+    If MLflow is unavailable, this only warns, and the next command publishes the results. The
+    generated files are recorded as up to date only after MLflow has received them.
+
+    Args:
+        session: The experiment's session.
+        outcome: The results to publish.
+        made: The files that `write_results` has generated.
+        again: Contact MLflow even if the ledger records that everything is published.
+        publisher: The handle of a background publisher. If None, this function publishes itself.
     """
     if session.config.tracking.kind == "off":
         made.note()
         return outcome
     ended = [r for r in outcome.results.records if r.state in ENDED]
-    if not _is_due(outcome):
-        return outcome  # another command is extending it or repeating a run, and will publish
-    again = again or session.config.tracking.kind == "mlflow_caller"  # its run is new each time
+    if not _is_ready_to_publish(outcome):
+        # Another command is extending the experiment or repeating a run, and will publish.
+        return outcome
+    # The caller's MLflow run is a new one each time.
+    again = again or session.config.tracking.kind == "mlflow_caller"
     if not (again or publisher) and made.are_current() and all(r.published for r in ended):
-        known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
-        return replace(outcome, publication=Publication(known))
+        run_ids = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
+        return replace(outcome, publication=Publication(run_ids))
     try:
         with session.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
-            runs = _by_label(session, outcome, _publish(session, outcome, made, publisher))
+            runs = _run_ids_by_label(session, outcome, _publish(session, outcome, made, publisher))
             session.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
             add_mlflow_runs(session.folder, runs)
-            _note_store(session)
+            _exclude_store_from_versions(session)
             made.note()
     except ServiceUnavailable as error:
         session.warn(str(error))
@@ -71,8 +80,8 @@ def publish(
     return replace(outcome, publication=Publication(runs))
 
 
-def _note_store(session: Session) -> None:
-    """Keep a database of MLflow that lies in the project out of the model's later versions."""
+def _exclude_store_from_versions(session: Session) -> None:
+    """Exclude an MLflow database inside the project from later versions of the model."""
     address = session.config.tracking.uri or ""
     if address.startswith(SQLITE):
         note_own_files(
@@ -80,12 +89,12 @@ def _note_store(session: Session) -> None:
         )
 
 
-def _is_due(outcome: Outcome) -> bool:
+def _is_ready_to_publish(outcome: Outcome) -> bool:
     states = {record.state for record in outcome.results.records}
     return outcome.state in ENDED and State.RUNNING not in states and not states.isdisjoint(ENDED)
 
 
-def _steps_in(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Any]:
+def _read_steps(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Any]:
     with opened(workspace) as (_, ledger):
         yield from steps_in_parts(ledger, records)
 
@@ -93,14 +102,16 @@ def _steps_in(workspace: Path, records: Sequence[RunRecord]) -> Iterator[Any]:
 def _publish(
     session: Session, outcome: Outcome, made: GeneratedFiles, publisher: Messenger | None
 ) -> Published:
-    """Wait for the publisher. If there is no publisher, do its work in this process."""
+    """Wait for the publisher to finish. If there is no publisher, publish in this process."""
     listener = session.listener
     written = Written(bool(made.new), describe_experiment(outcome))
     if publisher is not None:
         try:
             return cast("Published", publisher.end_publication(written, listener))
         except ChildProcessError as error:
-            session.note(f"the process for MLflow has ended ({error}), so this one publishes")
+            session.note(
+                f"the MLflow publisher has exited ({error}), so the main process publishes"
+            )
     job = job_of(session, outcome, steps_source(session))
     after_run = partial(job.show_progress, show=listener.stage)
     reminding = partial(ending_if_stopped, workspace=job.workspace)
@@ -108,8 +119,8 @@ def _publish(
     return patiently(work, listener.note)
 
 
-def _by_label(session: Session, outcome: Outcome, published: Published) -> dict[str, str]:
-    """Return the MLflow run of each point, and say what MLflow lacks."""
+def _run_ids_by_label(session: Session, outcome: Outcome, published: Published) -> dict[str, str]:
+    """Return the MLflow run ID of each point, and report any results that MLflow did not get."""
     labels = outcome.results.labels
     if len(published.points) == MAX_POINTS < len(labels):
         session.listener.note(
@@ -118,8 +129,8 @@ def _by_label(session: Session, outcome: Outcome, published: Published) -> dict[
     n_runs = len(outcome.results.records)
     if session.config.tracking.replicates and published.points and n_runs > MAX_REPLICATES:
         session.listener.note(
-            f"MLflow gets at most {MAX_REPLICATES:,} of the {n_runs:,} replicates as runs of their "
-            "own. All are in runs.parquet"
+            f"MLflow gets at most {MAX_REPLICATES:,} of the {n_runs:,} replicates as separate "
+            "runs. All are in runs.parquet"
         )
     if published.problems:
         session.warn(published.problems[0])

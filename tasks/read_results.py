@@ -1,4 +1,4 @@
-"""The stage `read-results`: what the ledger has of an experiment, and how it ended."""
+"""The stage `read-results`: read an experiment's results, and record its final state."""
 
 from __future__ import annotations
 
@@ -22,13 +22,17 @@ from quorumlab.tasks.session import Session
 def read_results(
     session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
 ) -> Outcome:
-    """Return the results, and record the experiment's state.
+    """Read the results from the ledger, and record the experiment's state.
 
-    Without `effort`, this command has not simulated. It then leaves the state of an experiment
-    that is not over, since another command may be working on it.
+    Args:
+        session: The experiment's session.
+        report: The validation report, or None if the runs were not validated.
+        effort: The result of `simulate`, or None if this command has not simulated. In that case
+            the stored state of an incomplete experiment is left unchanged, because another command
+            may be working on the experiment.
 
     Raises:
-        OwnershipLost: the experiment was deleted meanwhile.
+        OwnershipLost: the experiment has been deleted in the meantime.
     """
     ledger = session.ledger
     experiment = session.experiment()
@@ -45,7 +49,8 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
-    # In a calibration, a failed run is a result too: its values are impossible.
+    # In a calibration, a failed run also counts as a result: it shows that its parameter values are
+    # impossible.
     n_good = counts["finished"] + (0 if method.traits.is_sample else counts["failed"])
     all_have_results = n_good + counts["quarantined"] == len(states) and (
         experiment.state == State.FINISHED
@@ -83,10 +88,10 @@ def read_results(
 def read_plain_results(
     session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
 ) -> Outcome:
-    """Do what `read_results` does, for a user's own flow: the metrics of each run are a dictionary.
+    """Read the results like `read_results`, but give each run its metrics as a dictionary.
 
-    Such a flow may pass them to `json` or to pandas. quorumlab's own flows keep them in columns,
-    which take less memory.
+    This is for users' flows, which may pass the metrics to `json` or to pandas. quorumlab's flows
+    store the metrics in columns, which take less memory.
     """
     outcome = read_results(session, report, effort)
     records = outcome.results.records

@@ -1,4 +1,4 @@
-"""Read a table with results of another program: a file, or the runs of an experiment in MLflow."""
+"""Read a table of results from another program: a file, or the runs of an MLflow experiment."""
 
 from __future__ import annotations
 
@@ -35,18 +35,24 @@ def is_table(name: str, workspace: Path) -> bool:
     is_file = os.path.isfile(name)  # noqa: PTH113 - it never raises
     if name.startswith(MLFLOW) or (is_file and has_ending):
         return True
-    is_there = is_file or os.path.isdir(name)  # noqa: PTH112
+    exists = is_file or os.path.isdir(name)  # noqa: PTH112
     is_experiment = os.sep not in name and Workspace(workspace).experiment(name).is_dir()
-    return (has_ending or is_there) and not is_experiment
+    return (has_ending or exists) and not is_experiment
 
 
 def read_tables(
     sources: Sequence[str], keys: Sequence[str], workspace: Path, sheet: str | None = None
 ) -> Cells:
-    """Return the cells of files and folders as one table. The arguments are those of `read_table`.
+    """Read several files or folders, and return their cells as one table.
+
+    Args:
+        sources: Files, folders that contain tables, or MLflow experiments as in `read_table`.
+        keys: Columns that the user has named. They help to find the header.
+        workspace: Workspace folder.
+        sheet: Sheet of a workbook; by default the only one with numbers.
 
     Raises:
-        UserError: a file cannot be read, or they do not belong together.
+        UserError: a file cannot be read, or the files cannot be joined into one table.
     """
     from quorumlab.sim_core.tables.files import joined
 
@@ -57,28 +63,31 @@ def read_tables(
 
 
 def _files_in(source: str) -> list[str]:
-    """Return the tables in a folder and below it; only those with its most common ending."""
+    """Return the table files of a source.
+
+    A folder is searched recursively, and only files with its most common extension are returned.
+    """
     folder = Path(os.path.expanduser(source))  # noqa: PTH111 - it never raises
     if source.startswith(MLFLOW) or not os.path.isdir(folder):  # noqa: PTH112
         return [source]
-    if (own := folder / "runs.parquet").is_file():
-        return [str(own)]
+    if (runs_file := folder / "runs.parquet").is_file():
+        return [str(runs_file)]
     visible = (
         p for p in folder.rglob("*") if not any(n[0] in "._" for n in p.relative_to(folder).parts)
     )
-    found = [
+    table_files = [
         path
         for path in visible
         if path.is_file() and path.name.lower().endswith((*ENDINGS, ".dat"))
     ]
     if source.lower().endswith(".parquet") or (
-        found and all("=" in p.parent.name and p.suffix == ".parquet" for p in found)
+        table_files and all("=" in p.parent.name and p.suffix == ".parquet" for p in table_files)
     ):
-        return [source]  # one Parquet table in parts
-    if not found:
-        raise DataError(f"{source}: the folder has no table. These end in {listed(ENDINGS)}")
-    ((ending, _),) = Counter(path.suffix.lower() for path in found).most_common(1)
-    chosen = (str(path) for path in found if path.suffix.lower() == ending)
+        return [source]  # one partitioned Parquet table
+    if not table_files:
+        raise DataError(f"{source}: the folder has no table. Table files end in {listed(ENDINGS)}")
+    ((extension, _),) = Counter(path.suffix.lower() for path in table_files).most_common(1)
+    chosen = (str(path) for path in table_files if path.suffix.lower() == extension)
     return sorted(chosen, key=lambda name: re.sub(r"\d+", lambda number: number[0].zfill(20), name))
 
 
@@ -94,17 +103,17 @@ def read_table(
     """Return the cells of a table.
 
     Args:
-        source: A file; or `mlflow:EXPERIMENT`, on the server that MLFLOW_TRACKING_URI names, or in the
-            workspace.
-        keys: Columns that the user has named, which helps to find the header.
+        source: A file, or `mlflow:EXPERIMENT`. The MLflow experiment is read from the server at
+            MLFLOW_TRACKING_URI, or from the workspace if that variable is not set.
+        keys: Columns that the user has named. They help to find the header.
         workspace: Workspace folder.
         sheet: Sheet of a workbook; by default the only one with numbers.
-        every_row: Keep last rows that look like totals or footnotes.
+        every_row: Keep trailing rows that look like totals or footnotes.
         max_rows: Refuse a file with more rows, without reading them all.
 
     Raises:
-        DataError: it cannot be read, or is empty.
-        ServiceUnavailable: MLflow does not answer.
+        DataError: the table cannot be read, or is empty.
+        ServiceUnavailable: MLflow does not respond.
     """
     from quorumlab.sim_core.tables.formats import read_cells
 
@@ -112,7 +121,7 @@ def read_table(
         if source.startswith(MLFLOW):
             cells = _read_mlflow(source.removeprefix(MLFLOW), workspace)
         else:
-            cells = read_cells(_content(source, max_rows), keys, sheet, max_rows)
+            cells = read_cells(_read_bytes(source, max_rows), keys, sheet, max_rows)
         cells = cells.with_every_row() if every_row else cells
     except UserError as error:
         problem = f"{without_logins(source)}: {error.problem}"
@@ -127,7 +136,7 @@ def read_table(
     return cells
 
 
-def _content(source: str, max_rows: int | None) -> bytes:
+def _read_bytes(source: str, max_rows: int | None) -> bytes:
     from quorumlab.sim_core.tables.sizes import MAX_UNPACKED_BYTES, check_rows
 
     if source.startswith(("http://", "https://")):
@@ -135,7 +144,7 @@ def _content(source: str, max_rows: int | None) -> bytes:
 
         with urlopen(source, timeout=60) as response:  # noqa: S310
             return bytes(response.read())
-    if (path := Path(source).expanduser()).is_dir():  # Parquet in parts
+    if (path := Path(source).expanduser()).is_dir():  # a partitioned Parquet table
         import pandas as pd
         from pyarrow.dataset import dataset
 
@@ -149,7 +158,7 @@ def _content(source: str, max_rows: int | None) -> bytes:
 
 
 def _read_mlflow(name: str, workspace: Path) -> Cells:
-    """Return parameters and metrics of an experiment's runs, the oldest first."""
+    """Return the parameters and metrics of an MLflow experiment's runs, oldest run first."""
     import pandas as pd
 
     from quorumlab.sim_core.tables.cells import cells_of_frame
@@ -161,7 +170,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
         if run.data.tags.get("quorumlab.kind") not in ("experiment", "superseded")
         and not is_live(run)
     ]
-    values = list(map(_values_of, runs))
+    values = list(map(_params_and_metrics, runs))
     rows = [
         {
             "Run ID": run.info.run_id,
@@ -177,8 +186,8 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
     return replace(cells_of_frame(pd.DataFrame(rows)), settings=tuple(sorted(settings)))
 
 
-def _values_of(run: Any) -> tuple[dict[str, str], dict[str, float]]:
-    """Return the parameters and metrics of a run, without what quorumlab adds for MLflow's pages."""
+def _params_and_metrics(run: Any) -> tuple[dict[str, str], dict[str, float]]:
+    """Return a run's parameters and metrics, except those that quorumlab adds for MLflow's UI."""
     from quorumlab.tasks.mlflow.additions import lasting_metrics
     from quorumlab.tasks.mlflow.names import RESULT, published_settings
 
@@ -194,17 +203,18 @@ def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")
-    os.environ.setdefault("MLFLOW_ALLOW_FILE_STORE", "true")  # else MLflow refuses to read ./mlruns
+    # Otherwise MLflow refuses to read ./mlruns.
+    os.environ.setdefault("MLFLOW_ALLOW_FILE_STORE", "true")
     with mlflow_client(tracking, workspace, MlflowUnread) as client:
         experiment = client.get_experiment_by_name(name)
         if experiment is None:
-            place = without_logins(tracking_address(tracking, workspace))
-            raise UserError(f"there is no such experiment in {place}")
+            shown_address = without_logins(tracking_address(tracking, workspace))
+            raise UserError(f"there is no such experiment in {shown_address}")
         token = None
         while True:
-            found = client.search_runs(
+            page = client.search_runs(
                 [experiment.experiment_id], order_by=["attributes.start_time ASC"], page_token=token
             )
-            yield from found
-            if not (token := found.token):
+            yield from page
+            if not (token := page.token):
                 return

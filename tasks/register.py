@@ -1,9 +1,10 @@
-"""The stage `register`: enter an experiment and its runs in the ledger.
+"""The stage `register`: add an experiment and its runs to the ledger.
 
-`flows.launch` has judged the experiment's name already, but without a lock. So `register` first waits
-for its turn, and then asks `use_of_name` again. Before it changes an experiment that has ended, it has
-the ledger keep that state, so that a failed extension can be taken back (`flows.failed_extension`).
-`write_plan` also enters each later round of a study.
+`flows.launch` has already checked the experiment's name, but without holding a lock. `register`
+therefore waits for the experiment's lock, and then calls `use_of_name` again. Before it changes an
+experiment that has ended, it saves the experiment's previous state in the ledger, so that a failed
+extension can be undone (`flows.failed_extension`). `write_plan` also registers each later round of
+a study.
 """
 
 from __future__ import annotations
@@ -38,51 +39,55 @@ from quorumlab.tasks.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
 MANY_RUNS = 50_000
-"""Registering so many takes seconds."""
+"""Registering this many runs takes seconds, so a progress message is shown."""
 
 
 def register(session: Session, plan: Plan) -> Plan:
-    """Register an experiment. Return its plan with the runs that earlier commands have added.
+    """Register an experiment, and return its plan, including runs added by earlier commands.
 
-    If another command is simulating this very experiment, wait until it has ended.
+    If another command is simulating the same experiment, wait until that command has ended.
 
     Raises:
-        ExperimentConflict: the name exists and is another experiment.
+        ExperimentConflict: the name already belongs to a different experiment.
     """
     ledger = session.ledger
     config = session.config
     _await_turn(session)
     if len(plan.runs) >= MANY_RUNS:
         session.listener.stage(f"entering {len(plan.runs):,} runs in the ledger")
-    tables = ""
+    table_note = ""
     if any(map(Recording.of(load_model(config.model)).may_have_tables, plan.configs)):
         with planning_cache(config.workspace):
-            tables = note_on_tables(config, without_result(ledger, plan))
+            table_note = note_on_tables(config, without_result(ledger, plan))
     use = use_of_name(ledger, plan, config, may_start_over=False)
     if use.goes_back:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
-        use = use_of_name(ledger, plan, config, may_start_over=False)  # it has other rounds now
+        # The stored rounds have changed.
+        use = use_of_name(ledger, plan, config, may_start_over=False)
     existing = use.existing
     plan = use.plan
-    began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
+    # MLflow also identifies failed runs by this time.
+    began = existing.created_at if existing else None
     if use.way == Way.REPLACE:
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
         existing = None
     if existing is not None:
         if existing.key == plan.key:
             try_new_expectations(session, existing)
-        _keep_result(session, existing, plan)
+        _save_previous_result(session, existing, plan)
         if config.validation.mode != "strict":
             ledger.quarantine(plan.name, {})
     versions = ProjectVersions.of(load_model(config.model))
-    unused = versions.notes_before_registering(ledger, plan.name, config.model_dump(mode="json"))
+    reuse_notes = versions.notes_before_registering(
+        ledger, plan.name, config.model_dump(mode="json")
+    )
     plan = replace(plan, asked_before=asked_before(ledger, config, plan))
     write_plan(session, plan, existing, began)
-    for note in (*unused, *versions.notes_after_registering(ledger, plan.name)):
+    for note in (*reuse_notes, *versions.notes_after_registering(ledger, plan.name)):
         session.note(note)
-    if tables:
-        session.note(f"tables   {tables}")
+    if table_note:
+        session.note(f"tables   {table_note}")
     return plan
 
 
@@ -90,13 +95,17 @@ def _await_turn(session: Session) -> None:
     for n_refusals in count():
         if session.presence.take_turn():
             return
-        if n_refusals == 1:  # the first may come from a command that only looks at the lock
+        if n_refusals == 1:
+            # The first refusal may be due to a command that is only checking the lock.
             session.note(f"waiting for the other command that is running {session.name}")
         time.sleep(TURN_POLL_SECONDS)
 
 
-def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
-    """Keep the result of an ended experiment. A failed extension does not replace the result before it."""
+def _save_previous_result(session: Session, existing: Experiment, plan: Plan) -> None:
+    """Save the result of an ended experiment, so that an extension can be undone.
+
+    A failed extension does not replace the result that was saved before it.
+    """
     ledger = session.ledger
     detail = existing.config.get("ledger", {}).get("detail")
     if existing.state == State.FAILED and (earlier := earlier_experiment(ledger, plan.name)):
@@ -117,7 +126,12 @@ def write_plan(
 ) -> None:
     """Write an experiment and its runs to the ledger.
 
-    `began` is the start of the experiment that this one replaces. `memory` is that of a `Round`.
+    Args:
+        session: The experiment's session.
+        plan: The runs to register.
+        existing: The stored experiment that the plan continues or extends, if any.
+        began: The creation time of the experiment that this plan replaces, if any.
+        memory: The state that the study's method keeps between rounds (`Round.memory`).
     """
     now = time.time()
     config = session.config

@@ -1,7 +1,7 @@
-"""What the stages of an experiment work with: ledger, clock, log and progress display.
+"""The services that the stages of an experiment share: ledger, clock, log and progress display.
 
-Nearly every stage needs all of these, so each gets one immutable `Session`. A stage returns what it
-finds out, and never stores it in the session.
+Nearly every stage needs all of these, so each stage receives one immutable `Session`. A stage
+returns its results, and never stores them in the session.
 """
 
 from __future__ import annotations
@@ -38,58 +38,74 @@ LOG = logging.getLogger("quorumlab.experiment")
 
 
 class ProgressListener:
-    """Receives the progress of an experiment; this one ignores it."""
+    """Receives progress events of an experiment. This base class ignores them."""
 
     def stage(self, text: str) -> None:
-        """A stage begins."""
+        """Called when a stage begins. `text` describes the stage."""
 
     def registered(self, session: Session) -> None:
-        """The experiment is in the ledger."""
+        """Called when the experiment has been registered in the ledger."""
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """The runs are known, and how many steps of each need not be simulated again."""
+        """Called when the runs of a round are known.
+
+        Args:
+            plan: The runs of the round.
+            committed: The number of steps that need not be simulated again, by run key.
+        """
 
     def handed_out(self, spec: RunSpec, steps: int) -> None:
-        """A run goes into a batch, perhaps not its first. `planned` has counted so many of its steps."""
+        """Called each time that a run is put into a batch, which can happen more than once.
+
+        Args:
+            spec: The run.
+            steps: How many of the run's steps were already reported to `planned` as committed.
+        """
 
     def went_back(self, run_key: str, step: int) -> None:
-        """A run repeats its steps from this one on."""
+        """Called when a run goes back to `step`, and repeats its steps from there."""
 
     def committed(self, run_key: str, steps: int) -> None:
-        """Steps of a run were committed."""
+        """Called when `steps` more steps of a run have been committed."""
 
     def ended(self, run_key: str, error: str | None) -> None:
-        """A run has ended."""
+        """Called when a run has ended. `error` is None if the run has succeeded."""
 
     def failed(self, text: str) -> None:
-        """A run has failed in a new way. The text has its point and the model's line."""
+        """Called when a run has failed with an error that was not reported before.
+
+        `text` names the run's point and the failing line of the model.
+        """
 
     def reused(self, run_key: str) -> None:
-        """Another command has finished a run."""
+        """Called when another command has finished a run that this experiment needs."""
         self.ended(run_key, None)
 
     def provisional(self, table: Callable[[], ReportTable | None]) -> None:
-        """There may be new means. Calling `table` reads them, which takes time."""
+        """Called when the provisional means may have changed.
+
+        Calling `table` reads the means from the ledger, which is slow.
+        """
 
     def note(self, text: str) -> None:
-        """Something is worth knowing, and nothing is wrong."""
+        """Called with a message that is only informative."""
 
     def warn(self, text: str) -> None:
-        """Something went wrong, and the experiment continues."""
+        """Called with a warning about a problem that does not stop the experiment."""
 
     def changed(self, found: Findings, session: Session) -> None:
-        """The results are compared with those from before an edit. `compared` follows."""
+        """Called, before `compared`, with a comparison of the results before and after an edit."""
 
     def compared(self, outcome: Outcome) -> None:
-        """The results are validated and compared. Charts and MLflow are still to come."""
+        """Called when the results are validated and compared, before charts and publishing."""
 
     def finished(self, outcome: Outcome, session: Session) -> None:
-        """The experiment has ended."""
+        """Called when the experiment has ended."""
 
 
 @dataclass(frozen=True)
 class Session:
-    """An experiment's settings and open services. Stages pass on their results as values."""
+    """An experiment's settings and open services. Stages store no results in the session."""
 
     name: str
     config: ExperimentConfig
@@ -104,8 +120,11 @@ class Session:
     """Returns the seconds since the session was opened."""
     presence: Presence
     as_submitted: Mapping[str, Any] = field(default_factory=dict)
-    """Sections of the user's settings that a SLURM job has adapted to its nodes. The ledger keeps
-    the user's, such as `executor=slurm`. Otherwise `resume` would fill the login host with workers."""
+    """The original values of the configuration sections that a SLURM job has adapted to its nodes.
+
+    The ledger stores these values, such as `executor=slurm`. Otherwise `resume` would start the
+    workers on the login host.
+    """
 
     @property
     def folder(self) -> Path:
@@ -113,28 +132,32 @@ class Session:
         return self.workspace.experiment(self.name)
 
     def experiment(self) -> Experiment:
-        """Return the experiment's row.
+        """Return the experiment's row in the ledger.
 
         Raises:
-            OwnershipLost: the experiment was deleted meanwhile.
+            OwnershipLost: the experiment has been deleted in the meantime.
         """
-        found = self.ledger.experiment(self.name)
-        if found is None:
-            raise self._deleted()
-        return found
+        experiment = self.ledger.experiment(self.name)
+        if experiment is None:
+            raise self._deleted_error()
+        return experiment
 
-    def _deleted(self) -> OwnershipLost:
+    def _deleted_error(self) -> OwnershipLost:
         return OwnershipLost(f"experiment {self.name} was deleted, so this command stops")
 
     @contextmanager
     def stage(self, name: str, text: str) -> Iterator[None]:
         """Announce a stage, and measure how long it takes.
 
+        Args:
+            name: The stage's name in the log and in telemetry.
+            text: The description that the user sees.
+
         Raises:
-            OwnershipLost: the experiment was deleted meanwhile.
+            OwnershipLost: the experiment has been deleted in the meantime.
         """
         if not self.ledger.has_experiment(self.name):
-            raise self._deleted()
+            raise self._deleted_error()
         self.listener.stage(text)
         LOG.info("%s", text)
         began = self.elapsed()
@@ -159,7 +182,7 @@ def _warn(listener: ProgressListener, log: Log, text: str) -> None:
     log.warning("%s", text)
 
 
-def _remove_what_kills_left(workspace: Workspace, name: str) -> None:
+def _remove_abandoned_files(workspace: Workspace, name: str) -> None:
     copies.remove_abandoned()
     temporary.remove_abandoned()
     temporary.remove_abandoned(workspace.folder)
@@ -175,7 +198,14 @@ def open_session(
     log: Log = LOG,
     clock: Callable[[], float] = time.monotonic,
 ) -> Iterator[Session]:
-    """Open workspace, ledger and log, and show other processes that this one is at work.
+    """Open the workspace, ledger and log, and mark the experiment as in use by this process.
+
+    Args:
+        name: The experiment's name.
+        config: The experiment's configuration.
+        listener: Receives progress events. By default they are ignored.
+        log: The logger for notes and warnings.
+        clock: Returns the current time in seconds, for `Session.elapsed`.
 
     Raises:
         WorkspaceError: the workspace or its ledger cannot be opened.
@@ -184,7 +214,7 @@ def open_session(
     listener = listener or ProgressListener()
     workspace = open_workspace(config.workspace)
     remember_ledger(workspace, config.ledger)
-    _remove_what_kills_left(workspace, name)
+    _remove_abandoned_files(workspace, name)
     checkpoints = CheckpointFolder(workspace.checkpoints)
     ledger = Ledger(
         open_engine(workspace.database, config.ledger),

@@ -1,18 +1,21 @@
-"""The stage `simulate`: execute the runs without a result, in batches, a bounded number at once.
+"""The stage `simulate`: execute the runs that have no result, in batches.
 
-`execution.rounds` yields one plan for each round of the study; a sweep has only one. For each round:
+`execution.rounds` yields a plan for each round of the study (a sweep has one round). In each round:
 
-1. `announce_round` asks the ledger which runs still lack a result. The executor starts only when the
-   first such run is found, so a command that can reuse everything starts no worker.
-2. A `Schedule` cuts the missing runs into *batches*. A batch is the work that one worker gets at once.
-3. `_Dispatcher._dispatch` submits batches until the allowed number is *in flight*, waits for one to
-   end, and submits the next. `Room` keeps the runs within the CPUs and the memory, and `Adaptation`
-   adapts the numbers to the machine.
+1. `announce_round` asks the ledger which runs still lack a result. The executor starts only when
+   the first such run is found, so a command that can reuse all results starts no worker.
+2. A `Schedule` divides the missing runs into *batches*. A batch is the work that one worker gets at
+   once.
+3. `_Dispatcher._dispatch` submits batches until the maximum number is *in flight* (submitted but
+   not ended), waits for a batch to end, and submits the next. `Room` keeps the runs within the
+   available CPUs and memory, and `Adaptation` adjusts the number and size of batches to the
+   machine's load.
 4. Each batch passes its results to the `LedgerWriter` (`execution.simulate_batch`).
 
-Batches are cut as workers become free, and not all in advance, because their size depends on how long
-the runs turn out to take. Runs can also join the schedule late: a batch may hand runs back, a run may
-wait for a shared warm-up and its check, and another command may give up runs that both experiments have.
+Batches are formed as workers become free, not all in advance, because their size depends on how
+long the runs turn out to take. Runs can also join the schedule late: a batch may return runs, a run
+may wait for a shared warm-up and its check, and another command may abandon runs that both
+experiments share.
 
 A round ends early if its first runs all fail with the same error (`execution.early_failure`).
 """
@@ -65,7 +68,7 @@ from quorumlab.tasks.session import Session
 
 POLL_SECONDS = 1.0
 SHARED_POLL_SECONDS = 0.25
-"""Time between two looks at shared runs, when there is nothing else to do."""
+"""Time between two checks of the runs shared with other commands, while no batch is running."""
 STOP_SECONDS = 10.0
 """Time for stopped batches to commit their steps and to release their runs."""
 
@@ -76,53 +79,60 @@ def simulate(
     orchestrator: Orchestrator | None = None,
     search: object = None,
 ) -> SimulationEffort:
-    """Execute the runs of a registered plan that have no result, and return what was done.
+    """Execute the runs of a registered plan that have no result, and return the work done.
 
-    Runs are executed in the rounds that the study's method asks for. Without missing runs, no executor
-    starts. `search` is ignored: the configuration says whether it is one.
+    Runs are executed in the rounds that the study's method requests. If no run is missing, no
+    executor starts.
+
+    Args:
+        session: The experiment's session.
+        plan: The registered plan of the first round.
+        orchestrator: Starts the batches. By default they run in threads, without Prefect.
+        search: Ignored, because the configuration determines whether the study is a search.
 
     Raises:
-        Interrupted: another command has taken this one for dead, or the experiment was deleted.
-        ServiceLost: Ray has ended.
+        Interrupted: another command has assumed that this command is dead, or the experiment was
+            deleted.
+        ServiceLost: Ray has stopped.
         ServiceUnavailable: the executor does not start.
     """
     del search
     dispatcher: _Dispatcher | None = None
-    executed: list[int] = []  # runs of each round
-    is_checked = False
+    executed: list[int] = []  # the number of executed runs in each round
+    is_seed_checked = False
     stages = orchestrator or Orchestrator()
     with contextlib.ExitStack() as stack:
         delivery = stack.enter_context(
             delivering(session.workspace.folder, session.warn, session.listener.note)
         )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
-        for current in rounds(session, plan, lambda: sum(executed)):
-            stored = announce_round(session, current)
-            is_checked = is_checked or stored.has_checked_seed
+        for round_plan in rounds(session, plan, lambda: sum(executed)):
+            stored = announce_round(session, round_plan)
+            is_seed_checked = is_seed_checked or stored.has_checked_seed
             if missing := stored.missing:
                 points: list[Sequence[RunSpec]] = list(missing.by_point)
                 first = points[0][0]
                 if dispatcher is None:
                     if (profiler := session.config.profiling.kind) != "off":
                         points[0] = [with_profiler(first, profiler), *points[0][1:]]
-                    needs = Placement.of(first.model).needs(session.config, current.configs)
-                    executor = _start_executor(session, current, needs, stack)
+                    needs = Placement.of(first.model).needs(session.config, round_plan.configs)
+                    executor = _start_executor(session, round_plan, needs, stack)
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery, needs, plan)
-                # A search expects some points to fail, and a second command must get beyond the runs
-                # that have failed in the first. See `execution/early_failure.py`.
+                # A search expects some points to fail, and a repeated command must get past the
+                # runs that failed the first time. See `execution/early_failure.py`.
                 explores = method_of(session.config).traits.explores
                 may_give_up = not explores and stored.is_untouched
-                what = f"simulating {len(missing)} more runs" if executed else "simulating"
-                with session.stage("simulate", current.stage or what):
+                description = f"simulating {len(missing)} more runs" if executed else "simulating"
+                with session.stage("simulate", round_plan.stage or description):
                     dispatcher.execute(
                         points,
                         stored.resumed_steps,
                         EarlyFailure(points) if may_give_up else None,
-                        checks_seed=SeedCheck.of(first.model).checks_seed and not is_checked,
-                        steps_outside=current.steps_outside,
+                        checks_seed=SeedCheck.of(first.model).checks_seed and not is_seed_checked,
+                        steps_outside=round_plan.steps_outside,
                     )
-                is_checked = True
+                is_seed_checked = True
                 executed.append(len(missing))
         if delivery.record.pending_runs():
             session.listener.stage("delivering outputs")
@@ -135,9 +145,11 @@ def _start_executor(
     session: Session, plan: Plan, needs: Needs, stack: contextlib.ExitStack
 ) -> Executor:
     is_alone = partial(session.ledger.is_only_simulating, session.name)
-    what = describe_start(session.config.executor, plan.size, session.workspace.folder, is_alone)
-    stack.callback(remove_abandoned)  # workers are killed, and leave their copies of the project
-    with session.stage("executor", what):
+    description = describe_start(
+        session.config.executor, plan.size, session.workspace.folder, is_alone
+    )
+    stack.callback(remove_abandoned)  # killed workers leave their project copies behind
+    with session.stage("executor", description):
         return stack.enter_context(
             open_executor(
                 session.config.executor,
@@ -152,7 +164,7 @@ def _start_executor(
 
 
 class _Dispatcher:
-    """Hands batches to an executor, and keeps the account of all rounds."""
+    """Submits batches to an executor, and accumulates the statistics of all rounds."""
 
     def __init__(
         self,
@@ -179,7 +191,7 @@ class _Dispatcher:
         self._shown_at = time.monotonic()
         self._has_later_rounds = False
         self._has_open_end = plan.n_in_all is None and method_of(session.config).traits.is_adaptive
-        """Whether only a round's results show if another round follows."""
+        """Whether it depends on each round's results if another round follows."""
         self._asked_before = plan.asked_before
         self._followers = Followers(session)
         self._has_unseen_metrics = bool(session.config.named_outcomes) or any(
@@ -195,7 +207,15 @@ class _Dispatcher:
         checks_seed: bool,
         steps_outside: tuple[int, int],
     ) -> None:
-        """Execute the runs of each point of a round. `steps_outside` are those of other rounds."""
+        """Execute the runs of one round.
+
+        Args:
+            points: The runs to execute, grouped by point.
+            resumed_steps: The step from which each run can resume, by run key.
+            early_failure: Ends the round early if its first runs all fail. None disables this.
+            checks_seed: Whether to repeat one run, to check that the seed determines the results.
+            steps_outside: The number of steps in the rounds before and after this round.
+        """
         session = self._session
         executor = self._executor
         warm_ups = None
@@ -287,20 +307,21 @@ class _Dispatcher:
                     done = _result_of(future)
                     self._executions |= done
                     self._followers.ended(done, context.errors)
-                    waiting.release(done)  # also if a run has stored no warm-up
+                    waiting.release(done)  # even if a run has stored no warm-up
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session, self._asked_before)
                     if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)
-                while context.deliverable and ended.empty():  # the workers get their batches first
+                # Deliver outputs only while no worker is waiting for its next batch.
+                while context.deliverable and ended.empty():
                     run = self._files.of(*context.deliverable.popleft()).name
                     self._delivery.deliver(run, is_last=False)
                 n_steps = context.steps + context.shared.finished_steps
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
-                self._session.listener.provisional(self._provisional)
+                self._session.listener.provisional(self._provisional_table)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
         finally:
@@ -314,9 +335,9 @@ class _Dispatcher:
     def _next_batch(
         self, waiting: Schedule, room: Room, running: Mapping[Any, RunKind], adaptation: Adaptation
     ) -> tuple[Batch, RunKind] | None:
-        """Return the next batch with its kind, or None if nothing waits or there is no room.
+        """Return the next batch and its kind, or None if no waiting run fits the free resources.
 
-        The check of a warm-up goes first, because runs wait for it.
+        A warm-up check has priority, because other runs are waiting for it.
         """
         witness = self._followers.witness()
         kinds = waiting.kinds() if witness is None else [self._needs.kind_of(witness.config)]
@@ -333,7 +354,7 @@ class _Dispatcher:
         for spec in batch.specs:
             self._session.listener.handed_out(spec, self._resumed_steps.get(spec.run_key, 0))
 
-    def _provisional(self) -> ReportTable | None:
+    def _provisional_table(self) -> ReportTable | None:
         session = self._session
         return questions_of(session.config).provisional(
             History(session.ledger, session.experiment())
@@ -350,7 +371,7 @@ class _Dispatcher:
             self._orchestrator.show_activity(activity, len(context.errors))
 
     def effort(self) -> SimulationEffort:
-        """Return what was done in all rounds."""
+        """Return the work done in all rounds."""
         return SimulationEffort(
             executions=self._executions,
             executor=self._executor.describe(),
@@ -363,12 +384,12 @@ class _Dispatcher:
 def _result_of(batch: Any) -> dict[str, Execution]:
     try:
         return dict(batch.result())
-    except BatchHasFailures as failure:  # they are in the ledger, and the others go on
+    except BatchHasFailures as failure:  # the failures are in the ledger, and other runs continue
         return failure.done
 
 
 def _n_workers(in_flight: int) -> int:
-    """Return the number of workers: one batch more than that is in flight."""
+    """Return the number of workers, which is one less than the number of batches in flight."""
     return max(1, in_flight - 1)
 
 
@@ -376,5 +397,5 @@ def _await_stopped(running: Sequence[Any]) -> None:
     """Wait until the batches of a closed executor have ended."""
     end = time.monotonic() + STOP_SECONDS
     for future in running:
-        with contextlib.suppress(Exception):  # the experiment ends for a reason of its own
+        with contextlib.suppress(Exception):  # the experiment is already ending for another reason
             future.result(timeout=max(0.0, end - time.monotonic()))

@@ -1,10 +1,13 @@
-"""The stage `validate`: check the finished runs that have changed since they were found valid.
+"""The stage `validate`: check the finished runs that are new or have changed since validation.
 
-With `validation.mode=strict`, a run that fails is quarantined. That verdict belongs to this experiment,
-because another one may share the run with other expectations, another horizon or another mode. A broken
-hash chain is different. It means that the stored rows are *damaged*: they are no longer those that the
-run has committed, whichever experiment reads them. So damage is marked on the attempt itself, and no experiment
-counts or reuses its result until `quorumlab replay` has restored it.
+With `validation.mode=strict`, a run that fails a check is quarantined. The quarantine applies only
+to this experiment, because another experiment may share the run but have different expectations, a
+different horizon or a different mode.
+
+A broken hash chain is treated differently. It means that the stored rows are *damaged*: they differ
+from the rows that the run committed, whichever experiment reads them. Damage is therefore marked on
+the attempt itself, and no experiment counts or reuses the result until `quorumlab replay` has
+restored it.
 
 `validation/__init__.py` describes the checks.
 """
@@ -31,9 +34,12 @@ from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def validate(session: Session, effort: SimulationEffort | None = None) -> ValidationReport | None:
-    """Validate the ledger of all finished runs; quarantine those that break the protocol.
+    """Validate the ledger rows of all finished runs, and quarantine the runs that fail.
 
-    Pass the `effort` of `simulate` to show in Prefect that this stage follows that one.
+    Args:
+        session: The experiment's session.
+        effort: The result of `simulate`. It is not used, but passing it shows in Prefect that this
+            stage depends on `simulate`.
     """
     del effort
     if session.config.validation.mode == "off":
@@ -41,7 +47,7 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
     with session.stage("validate", "validating the ledger"):
         fault_point("validate.begin")
         finished = finished_runs(session.ledger, session.name)
-        report = _report(session, finished)
+        report = _build_report(session, finished)
     for text in report.warnings_in_words():
         session.warn(text)
     reasons: dict[str, str] = {}
@@ -55,14 +61,16 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
     session.log.info("validation: %s", tally(report.rules))
     fault_point("validate.end")
     if session.config.validation.mode == "strict":
-        held = {run.id: reasons[run.run_key] for run in finished if run.run_key in reasons}
-        session.ledger.quarantine(session.name, held)
+        quarantined = {run.id: reasons[run.run_key] for run in finished if run.run_key in reasons}
+        session.ledger.quarantine(session.name, quarantined)
         _mark_damage(session, finished, report)
     return report
 
 
 def try_new_expectations(session: Session, existing: Experiment) -> None:
-    """Refuse expectations that cannot be checked, before they replace those of a finished experiment.
+    """Reject new expectations that cannot be checked.
+
+    Call this before the new expectations replace those of a finished experiment.
 
     Raises:
         QuorumlabError: see `check_expectations`.
@@ -70,34 +78,49 @@ def try_new_expectations(session: Session, existing: Experiment) -> None:
     settings = session.config.validation
     if existing.state != State.FINISHED or settings.mode == "off" or not settings.expectations:
         return
-    before = readable_config(existing).validation.expectations
-    if new := [each for each in settings.expectations if each not in before]:
-        check_expectations(session.ledger, finished_runs(session.ledger, existing.name), new)
+    stored_expectations = readable_config(existing).validation.expectations
+    if new_expectations := [
+        expectation
+        for expectation in settings.expectations
+        if expectation not in stored_expectations
+    ]:
+        check_expectations(
+            session.ledger, finished_runs(session.ledger, existing.name), new_expectations
+        )
 
 
 def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport) -> None:
-    """Tell all experiments of broken hash chains. Any other failure is this experiment's judgement."""
+    """Mark the runs with a broken hash chain as damaged, for all experiments.
+
+    Any other validation failure affects only this experiment.
+    """
     breaks = {f.run_id: f"{CHAIN}: {f.detail}" for f in report.failed if f.expectation == CHAIN}
     damaged = {run.id: breaks[run.run_key] for run in runs if run.run_key in breaks}
-    # These runs were quarantined, but their chains are whole now. They lose any mark of damage.
-    sound = [run.id for run in runs if not run.is_finished and run.run_key not in breaks]
-    session.ledger.mark_damage(damaged, sound)
+    # These runs were quarantined, but their hash chains are intact now, so any damage mark is
+    # removed.
+    intact = [run.id for run in runs if not run.is_finished and run.run_key not in breaks]
+    session.ledger.mark_damage(damaged, intact)
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:
-    """Return whether that library checks the ledger. `orchestrator=none` skips it for a quick start."""
+    """Return whether Great Expectations checks the ledger.
+
+    `orchestrator=none` skips that library, in order to start faster.
+    """
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 
 
-def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
+def _build_report(session: Session, finished: Sequence[Run]) -> ValidationReport:
     ledger = session.ledger
     expectations = session.config.validation.expectations
-    of_ledger = report_on(ledger, finished, _check_changed(session, finished))
-    breaking_rules = {failure.run_id for failure in of_ledger.failed}
-    own = check_expectations(ledger, finished, expectations, breaking_rules=breaking_rules)
-    if uses_great_expectations(session.config) and not has_suites(session.folder, of_ledger + own):
-        of_ledger = _with_suites(session, finished, of_ledger)
-    return of_ledger + own
+    ledger_report = report_on(ledger, finished, _check_changed(session, finished))
+    breaking_rules = {failure.run_id for failure in ledger_report.failed}
+    user_report = check_expectations(ledger, finished, expectations, breaking_rules=breaking_rules)
+    if uses_great_expectations(session.config) and not has_suites(
+        session.folder, ledger_report + user_report
+    ):
+        ledger_report = _with_suites(session, finished, ledger_report)
+    return ledger_report + user_report
 
 
 def _with_suites(
@@ -117,7 +140,7 @@ def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
     tenths_shown = -1
 
     def show_progress(n_done: int) -> None:
-        """Show the progress once for each tenth, since a log file gets a line each time."""
+        """Report progress only once per 10%, because each report adds a line to a log file."""
         nonlocal tenths_shown
         if n_done < len(rows) and 10 * n_done // len(rows) > tenths_shown:
             tenths_shown = 10 * n_done // len(rows)

@@ -1,8 +1,9 @@
 """Write the result files of an experiment.
 
-Each file and each data set appears whole. `summary.json` speaks for all of them, so it is written last.
-If an experiment has got other runs, its old summary and tables go first. So a kill leaves either a
-summary with all its files, or no summary, and never the tables of two results side by side.
+Each file and each data set is written atomically. `summary.json` indicates that all other files are
+complete, so it is written last. If the experiment's runs have changed, the old summary and tables
+are removed first. A killed command therefore leaves either a summary with all its files, or no
+summary. It never leaves tables from two different results side by side.
 """
 
 from __future__ import annotations
@@ -68,7 +69,7 @@ SUMMARY = "summary.json"
 RUNS = "runs.parquet"
 STEPS = "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
-_SHOWN_OF = attrgetter(*SHOWN)
+_get_shown_fields = attrgetter(*SHOWN)
 MIN_SAMPLES_OF_CURVE = 3
 
 
@@ -87,32 +88,32 @@ def write_results(
         fault_point("write.begin")
         config = session.config.model_dump(mode="json")
         points = outcome.results.point_descriptions
-        runs = map(_made_of, outcome.results.records)
-        origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        words = [outcome.answer and outcome.answer.texts, outcome.warnings]
-        made = GeneratedFiles(session.folder, content_hash_in_parts([origin, words]))
+        runs = map(_run_fingerprint, outcome.results.records)
+        inputs = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
+        messages = [outcome.answer and outcome.answer.texts, outcome.warnings]
+        generated = GeneratedFiles(session.folder, content_hash_in_parts([inputs, messages]))
         has_other_runs = _has_other_runs(session.folder, outcome)
         if has_other_runs:
             _withdraw_earlier_result(session)
         if session.config.output.tables or has_other_runs:
-            _withdraw(session.folder, outcome.conclusion.documents)
-        are_current = made.are_current()
+            _withdraw_outdated_findings(session.folder, outcome.conclusion.documents)
+        are_current = generated.are_current()
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
         if not are_current:
-            made = replace(made, new=tuple(make_files(session, outcome)))
+            generated = replace(generated, new=tuple(make_files(session, outcome)))
         write_summary(session, outcome)
-        return made
+        return generated
 
 
-def _made_of(run: RunRecord) -> list[Any]:
-    """Return what the files show of a run. The ledger head covers the steps."""
+def _run_fingerprint(run: RunRecord) -> list[Any]:
+    """Return the values of a run on which the files depend. The ledger head covers the steps."""
     rows = run.ledger_head, run.ledger_rows
     return [run.run_id, run.state, run.horizon, *rows, as_dict(run.metrics), run.error, run.attempt]
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
-    """Write the files of the findings."""
+    """Write the documents that belong to the findings."""
     keep_first_optimisation(folder)
     for name, content in documents.items():
         if isinstance(content, str):
@@ -122,25 +123,30 @@ def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
 
 
 def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
-    """Return whether the files in a folder were made from other results, as far as they tell."""
+    """Return whether the folder's summary describes other runs than the outcome has.
+
+    Return False if there is no readable summary.
+    """
     try:
         with reading_json(folder / SUMMARY, "runs") as summary:
-            before = _heads((run["state"], run["ledger_head"]) for run in summary["runs"])
+            before = _heads_by_state((run["state"], run["ledger_head"]) for run in summary["runs"])
     except (FileNotFoundError, ValueError, KeyError):
         return False
-    return before != _heads((run.state, run.ledger_head) for run in outcome.results.records)
+    return before != _heads_by_state(
+        (run.state, run.ledger_head) for run in outcome.results.records
+    )
 
 
-def _heads(runs: Iterable[tuple[str, str | None]]) -> dict[str, set[str | None]]:
-    """Return the ledger heads of runs by their state."""
-    found = defaultdict[str, set[str | None]](set)
+def _heads_by_state(runs: Iterable[tuple[str, str | None]]) -> dict[str, set[str | None]]:
+    """Return the ledger heads of runs, grouped by the state of the run."""
+    heads = defaultdict[str, set[str | None]](set)
     for state, head in runs:
-        found[state].add(head)
-    return found
+        heads[state].add(head)
+    return heads
 
 
 def _withdraw_earlier_result(session: Session) -> None:
-    """Remove the summary of other runs, and their tables if new ones are about to be written."""
+    """Remove the outdated summary, and also the tables if new tables are about to be written."""
     results = ResultFolder(session.folder)
     results.withdraw([SUMMARY])
     if session.config.output.tables:
@@ -148,20 +154,20 @@ def _withdraw_earlier_result(session: Session) -> None:
         results.keep_data_sets((), session.warn)
 
 
-def _withdraw(folder: Path, documents: Mapping[str, Any]) -> None:
-    """Remove the files of findings that no longer hold, and the pictures of that result."""
+def _withdraw_outdated_findings(folder: Path, documents: Mapping[str, Any]) -> None:
+    """Remove the files of findings that no longer hold, along with plots, paper and report."""
     withdrawn = [folder / name for name, content in documents.items() if content is None]
     if not any(path.exists() for path in withdrawn):
         return
-    own = ResultFolder(folder).own_files()
-    if any(path in own for path in withdrawn):
-        for path in own:
+    generated_files = ResultFolder(folder).own_files()
+    if any(path in generated_files for path in withdrawn):
+        for path in generated_files:
             if path in withdrawn or path.relative_to(folder).parts[0] in ("plots", "paper", PAGE):
                 path.unlink(missing_ok=True)
 
 
 def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
-    """Write what is known of the execution and the validation."""
+    """Write the execution timeline, the resource samples and the validation report."""
     if session.config.output.tables and outcome.effort.batches:
         write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
         samples = read_resources(session.folder)
@@ -172,7 +178,10 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
 
 
 def steps_source(session: Session) -> StepsOf:
-    """Return where to read steps once the files are written. Their table is quickest to read."""
+    """Return a function that reads the runs' steps. Call this after the files are written.
+
+    The function reads `steps.parquet` if possible, which is faster than reading the ledger.
+    """
     from quorumlab.sim_core.analysis.steps_file import read_steps  # imports pandas
 
     path = session.folder / STEPS
@@ -185,7 +194,7 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     config = session.config
     if config.output.plots:
-        DRAWERS.start()  # they start their engines while the tables are written
+        DRAWERS.start()  # the helpers start their drawing engines while the tables are written
     files = _write_tables(session, outcome) if config.output.tables else []
     if not config.output.tables and not config.output.plots:
         return files
@@ -227,14 +236,14 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 def _charts(session: Session, outcome: Outcome) -> Iterator[Section]:
     from quorumlab.sim_core.findings.charts.gallery import main_charts, resource_curves
 
-    found = outcome.conclusion
+    findings = outcome.conclusion
     is_main = session.config.output.plots == "main"
-    sections = found.charts(steps_source(session))
+    sections = findings.charts(steps_source(session))
     try:
-        yield from main_charts(sections) if is_main and not found.figure_files else sections
+        yield from main_charts(sections) if is_main and not findings.figure_files else sections
     except FiguresFailed as error:  # the results and the other figures are still written
         session.warn(str(error))
-    if outcome.effort.executions and not (is_main or found.figure_files):
+    if outcome.effort.executions and not (is_main or findings.figure_files):
         history = read_resources(session.folder)
         if len(history) >= MIN_SAMPLES_OF_CURVE:
             yield APPENDIX, {"resources": resource_curves(history)}
@@ -252,9 +261,9 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         {
             "label": label,
             "point": point["values"],
-            "n": max((found.n for found in intervals.values()), default=0),
+            "n": max((interval.n for interval in intervals.values()), default=0),
             "mlflow_run_id": mlflow_runs.get(label),
-            "metrics": {name: vars(found) for name, found in intervals.items()},
+            "metrics": {name: vars(interval) for name, interval in intervals.items()},
             "until": None,
             **outcome.conclusion.of_points.get(label, {}),
         }
@@ -273,10 +282,10 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "queues": {"ledger": asdict(outcome.effort.queue)},
         "adaptation": outcome.effort.adjustments,
         "utilisation": asdict(utilisation) if utilisation else None,
-        "operations": {name: asdict(found) for name, found in operations.items()},
+        "operations": {name: asdict(figures) for name, figures in operations.items()},
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
-        "runs": map(_entry_of, results.records),
+        "runs": map(_summary_entry, results.records),
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
@@ -292,8 +301,8 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     write_json(session.folder / SUMMARY, summary)
 
 
-def _entry_of(run: RunRecord) -> dict[str, Any]:
-    entry = dict(zip(SHOWN, _SHOWN_OF(run), strict=True))
+def _summary_entry(run: RunRecord) -> dict[str, Any]:
+    entry = dict(zip(SHOWN, _get_shown_fields(run), strict=True))
     entry["metrics"] = as_dict(run.metrics)
     return entry
 
@@ -324,14 +333,17 @@ class GeneratedFiles:
     origin: str
     """Hash of the inputs."""
     new: tuple[Path, ...] = ()
-    """Regenerated files that `note` has yet to record."""
+    """Newly generated files that `note` has not recorded yet."""
 
     def are_current(self) -> bool:
         """Return whether the files exist, are unmodified, and have the same inputs."""
         try:
             record = json.loads((self.folder / RECORD).read_bytes())
             files = [self.folder / name for name in record["files"]]
-            return bool(record["made_of"] == self.origin and record["files"] == self._times(files))
+            return bool(
+                record["made_of"] == self.origin
+                and record["files"] == self._modification_times(files)
+            )
         except (OSError, ValueError, KeyError, TypeError):
             return False
 
@@ -340,11 +352,11 @@ class GeneratedFiles:
         if not self.new:
             return
         try:
-            times = self._times(self.new)
-        except FileNotFoundError:  # another command is replacing them, and will record its own
+            times = self._modification_times(self.new)
+        except FileNotFoundError:  # another command is replacing the files, and will record them
             return
         write_json(self.folder / RECORD, {"made_of": self.origin, "files": times})
 
-    def _times(self, files: Sequence[Path]) -> dict[str, int]:
-        """Return when each file was changed, in nanoseconds since 1970."""
+    def _modification_times(self, files: Sequence[Path]) -> dict[str, int]:
+        """Return the modification time of each file, in nanoseconds since 1970."""
         return {str(path.relative_to(self.folder)): path.stat().st_mtime_ns for path in files}

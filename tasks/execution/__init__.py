@@ -1,29 +1,30 @@
-"""Get the runs of a plan simulated: in batches, on workers, and in spite of crashes.
+"""Simulate the runs of a plan in batches on workers, and recover from crashes.
 
-The *driver* is the process of the command. It plans, hands out work, and alone writes the ledger. A
-*worker* is a process that simulates, and stores nothing, so it may be killed at any time. A *batch*
-is a list of runs that one worker gets at once. An *executor* provides the workers. None of this
-changes a result.
+The *driver* is the process of the command. It plans the runs and distributes the work, and only the
+driver writes to the ledger. A *worker* is a process that simulates runs. It stores nothing, so it
+may be killed at any time. A *batch* is a list of runs that one worker gets at once. An *executor*
+provides the workers. Results do not depend on the choice of executor, worker or batch.
 
-`tasks/simulate.py` has the loop that uses this package. Where each thing is decided, in the order
-of events:
+`tasks/simulate.py` has the main loop that uses this package. These are the modules, in the order of
+events:
 
-    which runs come next in a study          rounds; what the ledger has already: stored_progress
-    which executor, and how many workers     open_executor, capacity, late_ray
-    which runs form the next batch           schedule; limited by room, batches and early_failure
-    a thread for each batch                  orchestrator, batch_context
-    claim, resume, and retry after a death   simulate_batch; find_warm_ups, shared_runs
-    whether runs may share a warm-up         followers, check_warm_up
-    store what the worker sends              batch_segments, deliver_outputs
-    what the user sees meanwhile             heartbeats, workload, unfinished_runs, failures
+    choose the next runs of a study          rounds; stored_progress finds the stored results
+    choose the executor and worker count     open_executor, capacity, late_ray
+    form the next batch                      schedule; limited by room, batches and early_failure
+    start a thread for each batch            orchestrator, batch_context
+    claim, resume, and retry after a crash   simulate_batch; find_warm_ups, shared_runs
+    decide whether runs share a warm-up      followers, check_warm_up
+    store the worker's results               batch_segments, deliver_outputs
+    report progress to the user              heartbeats, workload, unfinished_runs, failures
 
 The executors implement `executor.Executor`:
 
     in the driver itself    inline_executor
     in child processes      process_executor, worker_process
-    on Ray                  ray_executor, which has a map of the other modules for Ray
+    on Ray                  ray_executor, which also describes the other Ray modules
 
-For example, a sweep of 200 runs on 2 cores gets two worker processes. Three batches are *in
-flight*, so that a worker finds the next one waiting. Each has a thread in the driver, which claims
-its runs, sends them to a worker, and passes the segments that come back to the ledger's writer.
+For example, a sweep of 200 runs on 2 cores gets two worker processes. Three batches are *in flight*
+(submitted but not ended), so that a batch is already waiting when a worker becomes free. Each batch
+has a thread in the driver. The thread claims the batch's runs, sends them to a worker, and passes
+the returned segments to the ledger's writer.
 """

@@ -1,7 +1,8 @@
-"""What the batches of a round share with each other, and with the loop that hands them out.
+"""State that the batches of a round share with each other and with the dispatch loop.
 
 Each batch runs in a thread of the driver. It reports to the loop in `tasks/simulate.py` by
-appending to a queue here, such as `returned`, which that loop empties about once a second.
+appending to a queue of the context, such as `returned`. The loop empties these queues about once a
+second.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ from quorumlab.tasks.session import Session
 
 
 class BatchContext:
-    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
+    """State that all batches share.
+
+    It is not a dataclass, because Prefect would copy its fields.
+    """
 
     def __init__(
         self,
@@ -46,22 +50,26 @@ class BatchContext:
         self.isolation = isolation or IsolationCost(session.note)
         self.failures = failures or Failures(session)
         self.steps = 0
-        """Steps that were committed."""
+        """The number of committed steps."""
         self.errors: dict[str, str] = {}
-        """Why runs have failed, by run key."""
+        """The error message of each failed run, by run key."""
         self.deliverable: deque[tuple[str, int, int]] = deque()
-        """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
+        """The key, horizon and attempt of each run with a stored result and outputs to deliver.
+        """
         self.workload = workload or Workload()
         self.unfinished = UnfinishedRuns(session)
         self.returned: deque[RunSpec] = deque()
-        """Runs that were behind a slow one, and need another batch."""
+        """Runs that were queued behind a slow run, and need another batch."""
         self.warm_ups: WarmUps | None = None
-        """The stored warm-ups, if runs of this round can start from those of other runs."""
+        """The stored warm-ups, if runs of this round can start from the warm-ups of other runs."""
         self.followers: Followers | None = None
-        """Decides whether they may. It is set together with `warm_ups`."""
+        """Decides which runs may start from a stored warm-up.
+
+        It is set together with `warm_ups`.
+        """
         self.has_announced_check = False
         self.warmed_up: deque[str] = deque()
         """Keys of the runs whose warm-up is in the ledger now."""
         self.shared = SharedRuns(session, self.workload.end)
         self.stopping = threading.Event()
-        """Set when the experiment ends early: batches release the runs that are not over."""
+        """Set when the experiment ends early. Batches then release their unfinished runs."""

@@ -1,20 +1,22 @@
-"""Bring what a worker sends for the runs of a batch into the workspace and the ledger.
+"""Store the results that a worker sends for a batch in the workspace and the ledger.
 
-A worker stores nothing. It sends segments, and ahead of a segment the parts of its large checkpoint
-or large files. The batch's thread in the driver passes each segment through these steps:
+A worker stores nothing itself. It sends segments, and before a segment it sends the parts of any
+large checkpoint or file that belongs to the segment. The batch's thread in the driver handles each
+segment in these steps:
 
-1. If the run has started from the warm-up of another run, the copy of those steps goes first.
-2. If the worker could not use the run's checkpoint and has begun at step 0 again, the run gets a
-   new attempt, because stored steps are never overwritten.
-3. The run's files are stored. They come before the result, so that no result lacks its files.
-4. The checkpoint is signed, and the segment is handed to the ledger's writer. The thread does not
-   wait for the commit, so the worker can go on. Until the commit, the segment is *pending*.
-5. Once it is committed, the segment is counted: the progress display moves, and after a run's last
-   segment its outputs may be delivered to the user's folder.
+1. If the run has started from the warm-up of another run, a copy of the warm-up's steps is written
+   first.
+2. If the worker could not use the run's checkpoint and has restarted at step 0, the run gets a new
+   attempt, because stored steps are never overwritten.
+3. The run's files are stored. They are stored before the result, so that no result lacks its files.
+4. The checkpoint is signed, and the segment is passed to the ledger's writer. The thread does not
+   wait for the commit, so the worker can continue. Until the commit, the segment is *pending*.
+5. After the commit, the segment is counted and the progress display advances. After a run's last
+   segment, the run's outputs may be delivered to the user's folder.
 
 For example, a run of 120 steps with `checkpoint.every=50` sends the segments 0-49, 50-99 and
-100-119. If the command is killed while the second is pending, the user has been told of 50 steps,
-and the ledger has at least those.
+100-119. If the command is killed while the second segment is pending, the progress display has
+shown 50 steps, and the ledger has at least those 50 steps.
 """
 
 from __future__ import annotations
@@ -44,15 +46,15 @@ LOG = logging.getLogger("quorumlab.runs")
 
 
 class BatchSegments:
-    """The segments of a batch's runs, on their way into the ledger. Only the batch's thread uses it."""
+    """Writes the segments of a batch's runs to the ledger. Only the batch's thread may use it."""
 
     def __init__(self, batch: Batch, context: BatchContext) -> None:
         self.claims: dict[str, Claim] = {}
         """The latest claim of each run, by run key."""
         self.done: dict[str, Execution] = {}
-        """What has been committed of each run, by run key."""
+        """The committed progress of each run, by run key."""
         self.senders: dict[str, Sender] = {}
-        """The runs that the present worker has got, with the claim under which each began there."""
+        """The attempt and epoch of the claim with which each run was sent to the current worker."""
         self._index = batch.index
         self._context = context
         self._specs = {spec.run_key: spec for spec in batch.specs}
@@ -60,93 +62,118 @@ class BatchSegments:
         self._ledger = context.session.ledger
         self._arrivals = Arrivals(context.session.checkpoints)
         self._ends: dict[str, tuple[int, bytes]] = {}
-        """Step and hash of the last segment of each run. A run that has only resumed has no hash."""
+        """The end step and hash of each run's latest segment.
+
+        The hash is empty for a run that has resumed, but has not sent a segment yet.
+        """
         self._pending: deque[tuple[Future[None], Segment]] = deque()
-        self._borrowed: dict[str, Segment] = {}
-        """The warm-up of each follower. It is written once the run has shown that it can start there."""
+        self._borrowed_warm_ups: dict[str, Segment] = {}
+        """The warm-up steps of each follower, by run key.
+
+        They are written only after the follower's first segment shows that it could start there.
+        """
 
     def begin_try(self, claims: Sequence[Claim]) -> None:
-        """Take the claims for a new worker, and forget what an earlier worker was sent."""
+        """Record the claims for a new try, and clear the state of the previous try."""
         self.claims |= {claim.run_key: claim for claim in claims}
         self.senders = {}
         self._ends = {}
-        self._borrowed = {}
+        self._borrowed_warm_ups = {}
 
     def expect(self, run_key: str, start: int, warm_up: Segment | None) -> None:
-        """Note that a run goes to the worker: after `start` steps of its own, or after a borrowed warm-up."""
+        """Record that a run is being sent to the worker.
+
+        Args:
+            run_key: The run's key.
+            start: The step from which the run resumes, or 0.
+            warm_up: The steps taken over from another run, if this run starts from a warm-up.
+        """
         claim = self.claims[run_key]
         self.senders[run_key] = claim.attempt, claim.epoch
         self.done[run_key] = Execution(resumed_from_step=start)
         if start:
             self._ends[run_key] = start, b""
         if warm_up is not None:
-            self._borrowed[run_key] = warm_up
+            self._borrowed_warm_ups[run_key] = warm_up
 
     def receive(self, part: FilePart) -> None:
-        """Store a part of a large checkpoint or file until its segment comes."""
+        """Store a part of a large checkpoint or file until its segment arrives."""
         if isinstance(part, CheckpointPart):
             self._arrivals.receive(part, self.claims[part.run_key].epoch)
         else:
             RunFiles(self._session.workspace.folder).receive(part, self.senders[part.run_key])
 
     def store(self, segment: Segment, trace: object) -> None:
-        """Store a segment's files, learn from its times, and have it committed."""
+        """Store a segment's files, record its timing, and submit it to the ledger.
+
+        Args:
+            segment: The segment that the worker has sent.
+            trace: The batch's telemetry context, from `Telemetry.batch`.
+        """
         key = segment.run_key
         self._write_warm_up(segment)
         self._branch_if_started_over(segment)
         if segment.has_files and not self._has_small_files(segment):
             keep_files(self._ledger, self.claims[key], segment, self.senders[key])
-            segment = replace(segment, files={})  # or the writer would store them too
+            segment = replace(segment, files={})  # otherwise the writer would store them again
         spec = self._specs[key]
-        used = segment.resources
+        resources = segment.resources
         self._session.telemetry.segment(trace, segment, spec)
-        self._context.isolation.add(used)
+        self._context.isolation.add(resources)
         n_steps = segment.next_step - segment.first_step
         if n_steps and not segment.shared:
-            self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
+            self._context.pace.add(
+                spec.point, resources.wall_seconds - resources.start_seconds, n_steps
+            )
         if segment.is_last:
             self._context.workload.end(spec, self._index, is_finished=True)
-            segment = self._with_refusal(segment, spec)
+            segment = self._with_refusal_warnings(segment, spec)
         self._commit(segment, spec)
 
-    def _with_refusal(self, last: Segment, spec: RunSpec) -> Segment:
-        """Add why the run has shared no warm-up to its warnings, so that every output shows it."""
+    def _with_refusal_warnings(self, last: Segment, spec: RunSpec) -> Segment:
+        """Add the reason why no warm-up was shared to the run's warnings, for all reports."""
         refusal = self._context.followers.refusal(spec) if self._context.followers else None
         if refusal is None:
             return last
-        own = list(last.details.get("warnings", ()))
-        warnings = own + [each for each in refusal.warnings if each not in own]
+        run_warnings = list(last.details.get("warnings", ()))
+        warnings = run_warnings + [
+            warning for warning in refusal.warnings if warning not in run_warnings
+        ]
         return replace(last, details={**last.details, "warnings": warnings})
 
     def settle(self) -> None:
-        """Wait for all pending segments after an error. The caller raises that first error."""
-        while self._pending:  # segments after a failed one fail too
+        """Wait for all pending segments after an error, and ignore further commit errors.
+
+        The caller raises the first error.
+        """
+        while self._pending:  # after a failed segment, the later ones fail too
             with suppress(QuorumlabError):
                 self.await_written()
 
     def close(self) -> None:
-        """Remove the parts of the large checkpoints whose segments have not come."""
+        """Remove the parts of large checkpoints whose segments never arrived."""
         self._arrivals.close()
 
     def _write_warm_up(self, first: Segment) -> None:
-        """Give a follower the steps before its first own segment, unless it has started over."""
-        steps = self._borrowed.pop(first.run_key, None)
+        """Write a follower's warm-up steps before its first segment, unless it restarted at 0."""
+        steps = self._borrowed_warm_ups.pop(first.run_key, None)
         if steps is not None and steps.next_step == first.first_step:
             written = self._context.writer.submit(self.claims[first.run_key], steps)
             self._pending.append((written, steps))
 
     def _has_small_files(self, segment: Segment) -> bool:
-        """Return whether the writer stores a segment's files, together with those of others."""
+        """Return whether a segment's files are small enough for the writer to store in bulk."""
         files = RunFiles(self._ledger.workspace)
         attempt = self.claims[segment.run_key].attempt
         return segment.run_key not in self._arrivals.begun and files.are_small(segment, attempt)
 
     def _commit(self, segment: Segment, spec: RunSpec) -> None:
-        """Hand a segment to the writer. One with a large checkpoint has its own transaction."""
+        """Submit a segment to the writer, or commit it directly if it has a large checkpoint."""
         claim = self.claims[spec.run_key]
         begun = self._arrivals.begun.get(spec.run_key)
         segment = signed(segment, spec.model, begun)
-        # The writer puts all its checkpoints into one new file, but a large one has begun its own.
+        # The writer puts all its checkpoints into one new file, but the parts of a large checkpoint
+        # are already in a separate file.
         if begun is None:
             written = self._context.writer.submit(claim, segment)
         else:
@@ -161,12 +188,12 @@ class BatchSegments:
         self.count_written()
 
     def count_written(self) -> None:
-        """Count the segments that the writer has committed meanwhile, without waiting for others."""
+        """Count the segments that the writer has committed so far, without blocking."""
         while self._pending and self._pending[0][0].done():
             self._count(*self._pending.popleft())
 
     def _branch_if_started_over(self, segment: Segment) -> None:
-        """Give a run a new attempt if its worker has started it over."""
+        """Give a run a new attempt if its worker has restarted it at step 0."""
         key = segment.run_key
         end = (segment.next_step, segment.head)
         if segment.first_step == 0 and self._ends.get(key, end) != end:
@@ -177,7 +204,7 @@ class BatchSegments:
         self._ends[key] = end
 
     def await_written(self) -> None:
-        """Wait until all pending segments are committed. The errors are those of `Ledger.commit`."""
+        """Wait until all pending segments are committed. Raises the errors of `Ledger.commit`."""
         self._context.writer.flush()
         while self._pending:
             self._count(*self._pending.popleft())

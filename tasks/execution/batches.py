@@ -1,9 +1,9 @@
-"""Batches of runs, and limits on how many are in flight. Results do not depend on this.
+"""Batches of runs, and limits on their number and size. Results do not depend on these limits.
 
-Every 10 seconds, `Adaptation` looks at the memory, at the CPU use of other programs, and at the
-ledger's speed. After a shortage, one batch fewer is in flight, and batches may be half as large.
-From the third calm check in a row, each check takes one such step back. `schedule` decides what
-goes into a batch.
+Every 10 seconds, `Adaptation` checks the memory usage, the CPU usage of other programs, and the
+ledger's speed. If a resource is short, it allows one batch fewer in flight, and halves the maximum
+batch size. From the third consecutive check without a shortage, each check undoes one such
+reduction. `schedule` decides which runs go into a batch.
 """
 
 from __future__ import annotations
@@ -19,18 +19,27 @@ from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 
 CHECK_SECONDS = 10.0
 LIMITS = AlertsConfig(memory_percent=80, cpu_percent=70, response_seconds=0.4)
-"""Lower than the alert limits, to act before an alert. CPU counts only other programs."""
+"""Limits below the alert limits, so that the load is reduced before an alert is raised.
+
+The CPU limit applies only to other programs.
+"""
 CALM_CHECKS = 3
-"""Checks without a shortage after which more work is handed out again."""
+"""The number of consecutive checks without a shortage after which the limits rise again."""
 
 
 class Batch:
-    """Runs that one worker executes. Not a tuple: Prefect would inspect every element."""
+    """Runs that one worker executes.
+
+    It is not a tuple, since Prefect would inspect each element.
+    """
 
     def __init__(
         self, index: int, specs: Sequence[RunSpec], witness: RunSpec | None = None
     ) -> None:
-        """A batch with a `witness` has no runs, and checks a saved warm-up (`check_warm_up`)."""
+        """Create a batch. With a `witness`, it has no runs and checks a saved warm-up instead.
+
+        See `check_warm_up`.
+        """
         self.index = index
         self.specs = specs
         self.witness = witness
@@ -48,7 +57,15 @@ class Adaptation:
         usage: Callable[[], Mapping[str, float]] | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Start at both maximums; `usage` returns samples as `ResourceUsage.read` does."""
+        """Start with the maximum number and size of batches.
+
+        Args:
+            config: The `adaptation` settings.
+            in_flight: The maximum number of batches in flight.
+            batch_runs: The maximum number of runs in a batch.
+            usage: Returns a sample of resource usage, like `ResourceUsage.read`.
+            clock: Returns the current time in seconds.
+        """
         self._is_enabled = config.enabled
         self._max_in_flight = in_flight
         self._max_runs = batch_runs
@@ -56,23 +73,27 @@ class Adaptation:
         self.batch_runs = batch_runs
         self._usage = usage or (ResourceUsage().read if config.enabled else dict)
         self._clock = clock
-        self._began = self._checked = clock()
-        self._calm = 0
+        self._began = self._checked_at = clock()
+        self._n_calm_checks = 0
         self.report: list[dict[str, Any]] = []
-        """All adjustments, oldest first; seconds are since the experiment began to simulate."""
+        """All adjustments, oldest first. Their `seconds` count from the start of simulation."""
 
     def allow(self, in_flight: int) -> None:
-        """Set how many batches the executor has room for, since a cluster grows and shrinks."""
+        """Set how many batches the executor can accept, which changes with a cluster's size."""
         if self.in_flight == self._max_in_flight:
             self.in_flight = in_flight
         self._max_in_flight = in_flight
         self.in_flight = min(self.in_flight, in_flight)
 
     def look(self, transaction_seconds: float) -> str | None:
-        """Check the machine if it is time; return what has changed, as text."""
-        if not self._is_enabled or self._clock() - self._checked < CHECK_SECONDS:
+        """Check the machine's load if a check is due, and describe any change of the limits.
+
+        Args:
+            transaction_seconds: The duration of the ledger writer's latest transaction.
+        """
+        if not self._is_enabled or self._clock() - self._checked_at < CHECK_SECONDS:
             return None
-        self._checked = self._clock()
+        self._checked_at = self._clock()
         usage = self._usage()
         figures = {
             "memory_percent": usage[MEMORY],
@@ -80,23 +101,23 @@ class Adaptation:
             "response_seconds": transaction_seconds,
         }
         shortages = find_issues(figures, LIMITS)
-        self._calm = 0 if shortages else self._calm + 1
+        self._n_calm_checks = 0 if shortages else self._n_calm_checks + 1
         before = self.in_flight, self.batch_runs
         if shortages:
             self.in_flight = max(1, self.in_flight - 1)
             self.batch_runs = max(1, self.batch_runs // 2)
-        elif self._calm >= CALM_CHECKS:
+        elif self._n_calm_checks >= CALM_CHECKS:
             self.in_flight = min(self._max_in_flight, self.in_flight + 1)
             self.batch_runs = min(self._max_runs, 2 * self.batch_runs)
         if before == (self.in_flight, self.batch_runs):
             return None
-        made = {
-            "seconds": round(self._checked - self._began, 1),
+        adjustment = {
+            "seconds": round(self._checked_at - self._began, 1),
             "reason": shortages[0].text if shortages else "resources recovered",
             "shortage": shortages[0].kind if shortages else None,
             "in_flight": self.in_flight,
             "batch_runs": self.batch_runs,
         }
-        self.report.append(made)
+        self.report.append(adjustment)
         limits = f"{self.in_flight} batches in flight, of at most {self.batch_runs} runs"
-        return f"{made['reason']}: {limits}"
+        return f"{adjustment['reason']}: {limits}"

@@ -24,24 +24,30 @@ def refuse_what_does_not_fit(
     executor: ExecutorConfig,
     most_mb: float | None,
 ) -> None:
-    """Check that the runs that are executed at once fit into memory: `most_mb`, or that of this machine.
+    """Check that the runs that execute at the same time fit into memory.
+
+    Args:
+        configs: The model settings of each point.
+        n_runs: The total number of runs.
+        executor: The executor settings, which determine how many runs execute at once.
+        most_mb: The memory limit in MiB. If None, the usable memory of this machine.
 
     Raises:
-        ConfigurationError: they do not fit.
+        ConfigurationError: the runs do not fit.
     """
-    if executor.submits_job:  # the job checks its own node
+    if executor.submits_job:  # the job performs this check on its node
         return
     sizes = [(Sizing.of(load_model(config.model)).size(config), config) for config in configs]
-    sizes.sort(key=lambda found: -found[0])
+    sizes.sort(key=lambda pair: -pair[0])
     n_at_once = min(n_runs, n_workers(executor))
     limit = usable_memory_mb() if most_mb is None else most_mb
     source = "this machine has" if most_mb is None else "limits.max_estimated_mb allows"
     for size, config in sizes[:MAX_ESTIMATES]:
-        each = Sizing.of(load_model(config.model)).memory_mb(config)
-        if each * n_at_once > limit:
+        run_mb = Sizing.of(load_model(config.model)).memory_mb(config)
+        if run_mb * n_at_once > limit:
             raise ConfigurationError(
-                f"a run of size {size:,} needs about {each:,.0f} MiB, {n_at_once} at once "
-                f"{each * n_at_once:,.0f} MiB, but {source} {limit:,.0f}. Lower the size or "
+                f"a run of size {size:,} needs about {run_mb:,.0f} MiB, {n_at_once} at once "
+                f"{run_mb * n_at_once:,.0f} MiB, but {source} {limit:,.0f}. Lower the size or "
                 "executor.num_cpus, or raise limits.max_estimated_mb"
             )
 

@@ -1,20 +1,23 @@
-"""Check a saved warm-up: repeat a run from it, and compare with the same run from step 0.
+"""Check a saved warm-up: repeat a run from the warm-up, and compare with the run from step 0.
 
-A checkpoint is a copy of live objects, and no list of what such a copy can lose is complete. So the
-result is checked. The *witness* is a run of the experiment that has been simulated from step 0 without
-an interruption, so that its stored result involves no copy. `check_warm_up` sends it to a worker twice:
+A checkpoint is a copy of live objects, and it is impossible to list all the state that such a copy
+can lose. The result is therefore checked instead. The *witness* is a run of the experiment that was
+simulated from step 0 without interruption, so its stored result does not depend on any copy.
+`check_warm_up` sends the witness to a worker twice:
 
-1. It starts from the saved warm-up, exactly as a follower does. All its steps, results and tables must
-   equal the stored ones.
-2. It starts from there again, without its intervention. If that changes nothing, the policy has no
-   effect, and the first comparison says little about policies that do have one.
+1. The witness starts from the saved warm-up, exactly as a follower does. All its steps, results and
+   tables must equal the stored ones.
+2. The witness starts from the warm-up again, but without its intervention. If the results stay the
+   same, the policy has no effect, and the first comparison says little about policies that do have
+   an effect.
 
-For example, a model keeps a baseline that the copy has tied to the live prices. A cap of 2,000 changes no
-price, so its run agrees, and step 2 says that this proves nothing. A cap of 1,000 lowers the baseline too,
-and step 1 finds the difference.
+For example, a model keeps a list of baseline prices, and in the copy this list has wrongly become
+linked to the current prices. A price cap of 2,000 changes no price, so the repeated run agrees with
+the stored run, and step 2 shows that this proves nothing. A cap of 1,000 also lowers the baseline
+prices, and step 1 finds the difference.
 
-Nothing of these two runs is stored or delivered. They take only the steps after the warm-up.
-`followers.py` chooses the witness, and acts on the verdict.
+No result or output of these two runs is stored or delivered. They simulate only the steps after the
+warm-up. `followers.py` chooses the witness, and acts on the verdict.
 """
 
 from __future__ import annotations
@@ -43,7 +46,7 @@ from quorumlab.tasks.execution.warm_up_verdict import DIFFERS, UNCHECKED, Findin
 
 LOG = logging.getLogger("quorumlab.runs")
 NOTE_SECONDS = 5.0
-"""A check that takes longer is announced, because no progress shows meanwhile."""
+"""A check that takes longer than this is announced, because it shows no progress."""
 CHECKING = "checking the saved warm-up: one run is repeated from it, before other runs start there"
 
 
@@ -52,104 +55,116 @@ class _Repeat:
     """A run that has been repeated from a checkpoint."""
 
     content: RunContent
-    """Its series begin at that checkpoint."""
+    """The run's results. The series begin at the checkpoint."""
     has_started_over: bool
     warnings: list[Any]
 
 
 class _RepeatFailed(Exception):
-    """The model has failed."""
+    """The model has failed during a repeated run."""
 
 
 class _RepeatOverdue(Exception):
-    """The model has exceeded its time. That may be due to the machine, so it shows no difference."""
+    """A repeated run has exceeded its time limit.
+
+    The machine may be the cause, so this is not evidence that the warm-up differs.
+    """
 
 
 def check_warm_up(witness: RunSpec, warm_ups: WarmUps, context: BatchContext) -> Verdict:
-    """Repeat a witness from its saved warm-up, and return what that shows.
+    """Repeat a witness from its saved warm-up, and return the verdict.
+
+    Args:
+        witness: A run that was simulated from step 0 without interruption.
+        warm_ups: The stored warm-ups.
+        context: The state that the batches of the round share.
 
     Raises:
-        Interrupted: The experiment was stopped.
+        Interrupted: the experiment was stopped.
     """
     spec = replace(witness, is_checked=False, is_repeat=True, profile="off")
-    found = [warm_ups.branch_for(spec, may_be_its_own=each) for each in (False, True)]
-    if not any(found):
+    branches = [
+        warm_ups.branch_for(spec, may_be_its_own=allows_own) for allows_own in (False, True)
+    ]
+    if not any(branches):
         return Verdict(Finding.NO_WARM_UP)
-    # Of two equally long warm-ups, this is that of another run, as a follower would get it.
-    branch = max(filter(None, found), key=lambda each: each.steps.next_step)
-    LOG.info("checks the warm-up with run %s", spec.run_key[:12])
+    # If two warm-ups are equally long, this picks the one from another run, which is what a
+    # follower would get.
+    branch = max(filter(None, branches), key=lambda candidate: candidate.steps.next_step)
+    LOG.info("checking the warm-up with run %s", spec.run_key[:12])
     try:
-        return _judged(spec.resolved(), branch.checkpoint, context)
+        return _repeat_and_compare(spec.resolved(), branch.checkpoint, context)
     except (WorkerDied, _RepeatOverdue) as error:
         return _refusal(Finding.UNUSABLE, UNCHECKED, str(error))
     except _RepeatFailed as error:
         return _refusal(Finding.DIFFERS, DIFFERS, f"failed ({error})")
 
 
-def _judged(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> Verdict:
+def _repeat_and_compare(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> Verdict:
     session = context.session
     (row,) = session.ledger.runs_of(session.name, keys=[spec.run_key])
-    repeat = _repeated(spec, checkpoint, context)
-    known = row.details.get("warnings", ())
-    new_warnings = [each for each in repeat.warnings if each not in known]
-    about_files = [each for each in new_warnings if _code_of(each) == WRITTEN_AGAIN]
-    for warning in about_files:
+    repeat = _repeat_with_retries(spec, checkpoint, context)
+    stored_warnings = row.details.get("warnings", ())
+    new_warnings = [warning for warning in repeat.warnings if warning not in stored_warnings]
+    file_warnings = [warning for warning in new_warnings if _warning_code(warning) == WRITTEN_AGAIN]
+    for warning in file_warnings:
         session.warn(str(from_stored(warning)))
-    if repeat.has_started_over:  # the model has said why
-        reasons = tuple(each for each in new_warnings if each not in about_files)
+    if repeat.has_started_over:  # the model's warnings give the reason
+        reasons = tuple(warning for warning in new_warnings if warning not in file_warnings)
         if reasons:
             return Verdict(Finding.UNUSABLE, reasons)
         return _refusal(Finding.UNUSABLE, UNCHECKED, "a run could not start from it")
     stored = RunContent.of_result(row.summary or {}, row.details, {})
     stored = replace(stored, head=row.ledger_head)
-    # The head covers the series.
+    # The ledger head already covers the series.
     differences = compare_contents(stored, replace(repeat.content, series={})).differences
     if differences:
-        return _refusal(Finding.DIFFERS, DIFFERS, _in_words(differences[0]))
+        return _refusal(Finding.DIFFERS, DIFFERS, _describe_difference(differences[0]))
     has_effect = _has_effect(spec, checkpoint, repeat.content, context)
     return Verdict(Finding.CONFIRMED if has_effect else Finding.NO_EFFECT)
 
 
 def _has_effect(spec: RunSpec, checkpoint: bytes, run: RunContent, context: BatchContext) -> bool:
-    """Return whether a run gives something else without its intervention."""
+    """Return whether a run has different results without its intervention."""
     branching = Branching.of(spec.model)
     step = branching.change_step(spec.config)
     if step is None or step >= spec.steps:
         return False
-    without = replace(spec, config=branching.settings_before_change(spec.config))
+    control_spec = replace(spec, config=branching.settings_before_change(spec.config))
     try:
-        control = _repeated(without, checkpoint, context).content
+        control = _repeat_with_retries(control_spec, checkpoint, context).content
     except _RepeatFailed:  # with its intervention, the run does not fail
         return True
-    # A model may report the attribute that was set. That is no effect of setting it.
-    given = list(_values_in(getattr(spec.config, INTERVENTION)))
-    echoes = {name for name, value in run.results.items() if value in given}
+    # A model may report the very attribute that the intervention has set. That does not count as an
+    # effect.
+    set_values = list(_intervention_values(getattr(spec.config, INTERVENTION)))
+    echoes = {name for name, value in run.results.items() if value in set_values}
     differences = compare_contents(replace(control, head=None), run).differences
-    return any(each.name not in echoes for each in differences)
+    return any(difference.name not in echoes for difference in differences)
 
 
-def _values_in(section: Mapping[str, Any]) -> list[Any]:
-    """Return the values that an intervention sets, also those below dotted names."""
+def _intervention_values(section: Mapping[str, Any]) -> list[Any]:
+    """Return the values that an intervention sets, including those in nested sections."""
     values = []
     for name, value in section.items():
         if isinstance(value, Mapping):
-            values += _values_in(value)
+            values += _intervention_values(value)
         elif name != CHANGE_STEP:
             values.append(value)
     return values
 
 
-def _repeated(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repeat:
-    """Execute a run from a checkpoint. As for any run, a worker that dies is replaced."""
+def _repeat_with_retries(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repeat:
+    """Execute a run from a checkpoint. If the worker dies, retry as for any other run."""
     for _ in range(context.session.config.limits.attempts - 1):
         try:
-            return _executed(spec, checkpoint, context)
+            return _repeat_once(spec, checkpoint, context)
         except WorkerDied as error:
             LOG.warning("%s; the check of the warm-up begins again", error)
-    return _executed(spec, checkpoint, context)
+    return _repeat_once(spec, checkpoint, context)
 
 
-def _executed(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repeat:
+def _repeat_once(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repeat:
     series = defaultdict[str, Any](lambda: np.full(spec.steps, np.nan))
     has_started_over = False
     with closing(context.executor.follow([(spec, checkpoint)])) as items:  # type: ignore[type-var]
@@ -160,7 +175,7 @@ def _executed(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repea
             if isinstance(item, RunError):
                 raise _RepeatFailed(item.message.partition("\n")[0])
             if isinstance(item, Heartbeat):
-                _hear(item, context)
+                _handle_heartbeat(item, context)
             elif isinstance(item, Segment):
                 has_started_over |= item.first_step == 0
                 for name, text in item.series.items():
@@ -174,7 +189,7 @@ def _executed(spec: RunSpec, checkpoint: bytes, context: BatchContext) -> _Repea
     return _Repeat(content, has_started_over, list(last.details.get("warnings", ())))
 
 
-def _hear(heartbeat: Heartbeat, context: BatchContext) -> None:
+def _handle_heartbeat(heartbeat: Heartbeat, context: BatchContext) -> None:
     if heartbeat.is_overdue and not context.executor.dies_with_driver:
         raise _RepeatOverdue("a run exceeded its time limit")  # closing the items kills the worker
     if heartbeat.seconds >= NOTE_SECONDS and not context.has_announced_check:
@@ -182,7 +197,7 @@ def _hear(heartbeat: Heartbeat, context: BatchContext) -> None:
         context.session.note(CHECKING)
 
 
-def _code_of(warning: Mapping[str, Any] | str) -> str | None:
+def _warning_code(warning: Mapping[str, Any] | str) -> str | None:
     return warning.get("code") if isinstance(warning, Mapping) else None
 
 
@@ -190,15 +205,15 @@ def _refusal(finding: Finding, warning: Doubt, reason: str) -> Verdict:
     return Verdict(finding, (replace(warning, subjects=(reason,)).to_json(),))
 
 
-def _in_words(difference: Difference) -> str:
-    """Return a difference as the end of "a run that started from it ...".
+def _describe_difference(difference: Difference) -> str:
+    """Describe a difference, in words that complete "a run that started from it ...".
 
-    >>> _in_words(Difference(Part.RESULT, "relief", 1319.04, 0.0))
+    >>> _describe_difference(Difference(Part.RESULT, "relief", 1319.04, 0.0))
     'ended with relief = 0, where it has 1319.04 from step 0'
     """
     if difference.part is Part.RESULT:
         values = (difference.old, difference.new)
-        old, new = (f"{each:.6g}" if isinstance(each, float) else each for each in values)
+        old, new = (f"{value:.6g}" if isinstance(value, float) else value for value in values)
         if old == new:
             old, new = map(str, values)
         return f"ended with {difference.name} = {new}, where it has {old} from step 0"

@@ -1,9 +1,11 @@
-"""Give Ray's workers on this machine the variables, folder, limits and processors of a command.
+"""Give local Ray workers the command's environment variables, folder, limits and processors.
 
     python -I command_environment.py SOCKET [ARGUMENTS OF PYTHON]
 
-Variables may be secrets, and Ray shows, logs and distributes a runtime environment. So Ray gets only
-the path of a private Unix socket, which no other machine can reach. A Ray worker serves one command.
+Environment variables may hold secrets, and Ray displays, logs and distributes a runtime
+environment. Ray therefore gets only the path of a private Unix socket, which no other machine can
+reach. The worker reads the environment from that socket. Each Ray worker serves only one command.
+
 This file imports only the standard library, because it also runs as a script.
 """
 
@@ -26,32 +28,43 @@ from typing import Any
 SOCKET = "QUORUMLAB_COMMAND_SOCKET"
 MACHINE = "QUORUMLAB_COMMAND_MACHINE"
 RAYS_OWN = ("RAY_", "__RAY_", "SPT_NOENV")
-"""Starts of the names of variables that a worker keeps, unless the command has them too."""
+"""Prefixes of the variables that a worker keeps, unless the command overrides them."""
 CONNECTION = ("RAY_AUTH_", "RAY_ADDRESS", "RAY_JOB_", "RAY_NODE_", "RAY_RAYLET_", "__RAY_")
-"""Those that tie a process to one Ray. A worker never takes them from the command."""
+"""Prefixes of the variables that tie a process to one Ray instance.
+
+A worker never takes these variables from the command.
+"""
 LIMITS = ("RLIMIT_STACK", "RLIMIT_CORE", "RLIMIT_FSIZE", "RLIMIT_CPU", "RLIMIT_DATA", "RLIMIT_AS")
-"""What `ulimit` sets for a model. Ray keeps its own limit of open files."""
+"""The `ulimit` limits that are passed on to a model. The limit on open files stays Ray's."""
 
 
 def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
-    """Serve the variables and the present folder until this process ends. Call it before threads start."""
-    umask = os.umask(0o077)  # the only way to read it is to set it
+    """Serve this process's environment to workers until the process exits.
+
+    Call this before any thread starts.
+
+    Args:
+        path: The path of the Unix socket to create.
+        variables: The environment variables for the workers.
+        nice: The amount to add to this process's nice value for the workers.
+    """
+    umask = os.umask(0o077)  # the umask can only be read by setting it
     os.umask(umask)
-    folder = os.open(".", getattr(os, "O_PATH", os.O_RDONLY))  # it may be renamed later
+    folder = os.open(".", getattr(os, "O_PATH", os.O_RDONLY))  # the folder may be renamed later
     passed = {name: value for name, value in variables.items() if not name.startswith(CONNECTION)}
-    found = {
+    environment = {
         "variables": passed,
         "umask": umask,
         "nice": os.nice(0) + nice,
         "limits": {name: resource.getrlimit(getattr(resource, name))[0] for name in LIMITS},
         "processors": sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else None,
     }
-    content = json.dumps(found).encode()
+    content = json.dumps(environment).encode()
     server = socket.create_server(str(path), family=socket.AF_UNIX, backlog=socket.SOMAXCONN)
 
     def serve() -> None:
         while True:
-            with server.accept()[0] as worker, suppress(ConnectionError):  # it was killed
+            with server.accept()[0] as worker, suppress(ConnectionError):  # worker killed
                 socket.send_fds(worker, [b"."], [folder])
                 worker.sendall(content)
 
@@ -59,27 +72,39 @@ def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
 
 
 def for_this_machine(path: Path) -> dict[str, Any]:
-    """Return a runtime environment whose workers start in this Python, as the command's children would."""
+    """Return a runtime environment whose workers start like child processes of the command.
+
+    The workers use this Python interpreter, and read their environment from the socket at `path`.
+    """
     return {"py_executable": shlex.join([sys.executable, "-I", "-S", __file__, str(path)])}
 
 
 def for_a_cluster(path: Path, variables: Mapping[str, str]) -> dict[str, Any]:
-    """Return a runtime environment for nodes that have their own Python. All nodes get `variables`."""
+    """Return a runtime environment for cluster nodes, which use their own Python interpreter.
+
+    Args:
+        path: The socket from which workers on this machine read the command's environment.
+        variables: The environment variables that the workers on all nodes get.
+    """
     return {
-        "env_vars": {**variables, SOCKET: str(path), MACHINE: _machine()},
+        "env_vars": {**variables, SOCKET: str(path), MACHINE: _machine_id()},
         "worker_process_setup_hook": f"{__name__}.{adopt_on_node.__name__}",
     }
 
 
 def adopt_on_node() -> None:
-    """Adopt the command's environment in a new worker of a cluster, if this is the command's machine."""
+    """In a new cluster worker, adopt the command's environment if both run on the same machine."""
     path = Path(os.environ[SOCKET])
-    if os.environ[MACHINE] != _machine() or not os.access(path, os.W_OK):
+    if os.environ[MACHINE] != _machine_id() or not os.access(path, os.W_OK):
         return
-    of_node = [entry for entry in _search_path() if "runtime_resources" not in entry]
-    shipped = [entry for entry in _search_path() if entry not in of_node]
+    node_entries = [entry for entry in _search_path() if "runtime_resources" not in entry]
+    shipped = [entry for entry in _search_path() if entry not in node_entries]
     _adopt(path)
-    sys.path[:] = [*shipped, *_search_path(), *(each for each in sys.path if each not in of_node)]
+    sys.path[:] = [
+        *shipped,
+        *_search_path(),
+        *(entry for entry in sys.path if entry not in node_entries),
+    ]
     tempfile.tempdir = None
     time.tzset()
 
@@ -89,8 +114,11 @@ def _search_path() -> list[str]:
     return [os.path.abspath(entry) for entry in entries if entry]  # noqa: PTH100 - as Python does
 
 
-def _machine() -> str:
-    """Identify this user on this machine. A container, which sees other files, is another machine."""
+def _machine_id() -> str:
+    """Identify this user on this machine.
+
+    A container counts as a different machine, because it sees different files.
+    """
     mounts = Path("/proc/self/ns/mnt")
     if not mounts.exists():  # macOS, where a Ray cluster has one machine
         return str(os.getuid())
@@ -104,22 +132,24 @@ def _adopt(path: Path) -> None:
         command.connect(str(path))
         _, (folder,), _, _ = socket.recv_fds(command, 1, 1)
         with command.makefile("rb") as stream:
-            found = json.load(stream)
+            environment = json.load(stream)
     os.fchdir(folder)
     os.close(folder)
-    os.umask(found["umask"])
-    os.nice(max(0, found["nice"] - os.nice(0)))
-    for name, wanted in found["limits"].items():
-        most = resource.getrlimit(getattr(resource, name))[1]
-        finite = (each for each in (wanted, most) if each != resource.RLIM_INFINITY)
-        with suppress(ValueError):  # macOS refuses some
-            resource.setrlimit(getattr(resource, name), (min(finite, default=most), most))
-    if found["processors"]:
-        with suppress(OSError):  # Ray may use none of them
-            os.sched_setaffinity(0, found["processors"])
+    os.umask(environment["umask"])
+    os.nice(max(0, environment["nice"] - os.nice(0)))
+    for name, soft_limit in environment["limits"].items():
+        hard_limit = resource.getrlimit(getattr(resource, name))[1]
+        finite = (limit for limit in (soft_limit, hard_limit) if limit != resource.RLIM_INFINITY)
+        with suppress(ValueError):  # macOS rejects some limits
+            resource.setrlimit(
+                getattr(resource, name), (min(finite, default=hard_limit), hard_limit)
+            )
+    if environment["processors"]:
+        with suppress(OSError):  # Ray may not be allowed to use any of these processors
+            os.sched_setaffinity(0, environment["processors"])
     for name in [name for name in os.environ if not name.startswith(RAYS_OWN)]:
         del os.environ[name]
-    os.environ.update(found["variables"])
+    os.environ.update(environment["variables"])
 
 
 if __name__ == "__main__":

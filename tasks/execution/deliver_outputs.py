@@ -1,4 +1,4 @@
-"""Bring the files of runs into the workspace, and their outputs from there to the user's folder."""
+"""Store the files of runs in the workspace, and deliver their outputs to the user's folder."""
 
 from __future__ import annotations
 
@@ -16,7 +16,13 @@ from quorumlab.sim_core.versions.pending import DeliveryRecord
 
 
 def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -> None:
-    """Store the files of a run's last segment, before the ledger gets its result.
+    """Store the files of a run's last segment, before its result is written to the ledger.
+
+    Args:
+        ledger: The workspace's ledger.
+        claim: This command's claim on the run.
+        segment: The segment that carries the files.
+        sender: The attempt and epoch under which the parts of large files were received.
 
     Raises:
         FileWriteError: the workspace cannot be written.
@@ -25,11 +31,13 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
     record = DeliveryRecord(ledger.workspace)
     if segment.outputs is None:
         is_new = not files.has(files.of(claim.run_key, segment.next_step, claim.attempt))
-        if is_new or ledger.is_running(claim):  # or they are the files of another command's result
+        # If the claim is lost, existing files belong to another command's result.
+        if is_new or ledger.is_running(claim):
             files.keep(segment, claim.attempt, sender)
         return
     with record.locked():
-        if ledger.is_running(claim):  # or another command has the run, and may have delivered it
+        # If the claim is lost, another command has the run, and may have delivered its outputs.
+        if ledger.is_running(claim):
             record.add(files.keep(segment, claim.attempt, sender).name, segment.outputs)
 
 
@@ -37,7 +45,7 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
 def delivering(
     workspace: Path, warn: Callable[[str], None], note: Callable[[str], None] | None = None
 ) -> Iterator[Delivery]:
-    """Yield the delivery of a command, and show its warnings and notes however the block ends."""
+    """Yield a command's `Delivery`, and report its warnings and notes even if the block fails."""
     delivery = Delivery(workspace)
     try:
         yield delivery
@@ -50,9 +58,14 @@ def delivering(
 
 
 def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: bool = True) -> None:
-    """Deliver what is pending of an experiment's finished runs, by point and replicate.
+    """Deliver the pending outputs of an experiment's finished runs, by point and replicate.
 
-    For `is_last`, see `Delivery.deliver`.
+    Args:
+        ledger: The workspace's ledger.
+        name: The experiment's name.
+        delivery: The command's delivery.
+        is_last: Whether no further runs will follow. If False, outputs that later runs need stay
+            pending (see `Delivery.deliver`).
 
     Raises:
         FileWriteError: the disk is full.
@@ -61,7 +74,7 @@ def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: b
         files = RunFiles(ledger.workspace)
         keys = keys_in_order(ledger, name)
         for part in in_parts(keys):
-            for key, own in ledger.results_of(part).items():
-                for horizon, attempt in own:
+            for key, results in ledger.results_of(part).items():
+                for horizon, attempt in results:
                     if (run := files.of(key, horizon, attempt).name) in pending:
                         delivery.deliver(run, is_last=is_last)

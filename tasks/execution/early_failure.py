@@ -1,16 +1,18 @@
-"""Give up an experiment whose first runs all fail with the same error.
+"""Abandon an experiment whose first runs all fail with the same error.
 
-A mistake in the model would otherwise fail each of 10,000 runs. If the first batch has only
-failures with the same first line, all but the first replicates of each point are taken out of the
-schedule. As soon as any run succeeds, or fails in another way, they return to the schedule. Otherwise
-they stay planned.
+A mistake in the model would otherwise fail each of 10,000 runs. If all runs of the first batch
+fail, and their errors have the same first line, only the first replicates of each point stay in the
+schedule. As soon as any run succeeds or fails with a different error, the removed runs return to
+the schedule. Otherwise they remain in the state `planned`.
 
-`simulate` in `tasks/simulate.py` switches this on for a round, under two conditions:
+`simulate` in `tasks/simulate.py` enables this for a round if both of these conditions hold:
 
-- No run of the round has begun or has a result. So a second command tries all runs. If it gave up too,
-  the same first runs would fail again, and the user could never reach the others.
-- The study does not choose its own values (`Traits.explores`). A search or a calibration expects the
-  model to fail at some values, so failures at its first points say nothing about later ones.
+- No run of the round has begun or has a result. A second command therefore tries all runs. If it
+  stopped early too, the same first runs would fail again, and the user could never reach the other
+  runs.
+- The study does not choose the parameter values itself (`Traits.explores`). A search or a
+  calibration expects the model to fail for some values, so failures at its first points say nothing
+  about later points.
 """
 
 from __future__ import annotations
@@ -22,23 +24,25 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.schedule import Schedule
 
 FIRST_RUNS = 10
-"""Replicates of the first point that must fail. Fewer could be bad luck with the seeds."""
+"""How many replicates of the first point must fail. Fewer failures could be due to the seeds."""
 
 
 class EarlyFailure:
-    """Keeps all but the first runs of each point out of the schedule while every run fails alike."""
+    """Holds back all but the first runs of each point while all runs fail with the same error."""
 
     def __init__(self, points: Sequence[Sequence[RunSpec]]) -> None:
-        """`points` has the runs of each point."""
+        """Create the check for a round. `points` holds the round's runs, grouped by point."""
         self._first_point = points[0][0].point
-        self._n_of_others = math.ceil(FIRST_RUNS / len(points))
+        self._n_first_of_other_points = math.ceil(FIRST_RUNS / len(points))
         self._outcomes: set[str | None] = set()
         self._held: list[RunSpec] = []
 
     def review(self, waiting: Schedule, errors: Mapping[str, str | None]) -> None:
-        """Take runs out of the schedule, or return them to it, after a batch has ended.
+        """Remove runs from the schedule, or put them back, after a batch has ended.
 
-        `errors` has the error of each run of the batch, or None for a run that has succeeded.
+        Args:
+            waiting: The schedule.
+            errors: The error of each run of the batch by run key, or None if the run has succeeded.
         """
         is_first = not self._outcomes
         self._outcomes |= {error and error.partition("\n")[0] for error in errors.values()}
@@ -49,5 +53,5 @@ class EarlyFailure:
             self._held = waiting.remove(self._is_later)
 
     def _is_later(self, spec: RunSpec) -> bool:
-        n_first = FIRST_RUNS if spec.point == self._first_point else self._n_of_others
+        n_first = FIRST_RUNS if spec.point == self._first_point else self._n_first_of_other_points
         return spec.replicate >= n_first

@@ -1,9 +1,9 @@
-"""The interface of executors. An executor provides workers, and knows nothing of the ledger.
+"""The executor interface. An executor provides workers, and has no access to the ledger.
 
-The thread of a batch calls `follow` with the batch's jobs, and gets what the worker yields:
-segments, errors of runs, parts of files, and heartbeats. If the caller stops reading, the work
-stops too. An executor repeats nothing after a crash. It raises `WorkerDied`, because only the
-caller knows what is committed (see `simulate_batch`).
+A batch's thread calls `follow` with the batch's jobs, and receives the items that the worker
+yields: segments, run errors, parts of files, and heartbeats. If the caller stops iterating, the
+work stops too. An executor does not retry after a crash. It raises `WorkerDied`, because only the
+caller knows which steps are committed (see `simulate_batch`).
 """
 
 from __future__ import annotations
@@ -21,67 +21,79 @@ CLOSED = "the executor is closed"
 
 
 class Executor(ABC):
-    """Simulates batches of runs somewhere, and streams their segments back."""
+    """Simulates batches of runs on some kind of worker, and streams their segments back."""
 
     dies_with_driver = False
     """Whether a run that crashes its process also crashes the driver."""
     max_in_flight = 1
-    """Number of batches it accepts at once. This changes with the size of a cluster."""
+    """The number of batches that the executor accepts at once. It changes with a cluster's size."""
     max_batch_seconds = math.inf
-    """How long a batch of several runs may keep its worker."""
+    """The maximum time for which a batch of several runs should occupy its worker."""
     reason = ""
-    """Why this kind of executor was chosen, if the user has not named it."""
+    """Why this kind of executor was chosen, if the user did not choose it explicitly."""
 
     def describe(self) -> str:
-        """Say what executes the runs, such as "2 Ray workers". This works after closing, too."""
+        """Describe the workers, for example as "2 Ray workers". This also works after `close`."""
         return f"{self._workers()} ({self.reason})" if self.reason else self._workers()
 
     @abstractmethod
     def _workers(self) -> str:
-        """Return the number and kind of the workers in words."""
+        """Describe the number and kind of the workers."""
 
     def node_sizes(self) -> list[tuple[float, float]] | None:
-        """Return CPUs and MiB of each node of its cluster, or None if it has only this machine."""
+        """Return the CPUs and MiB of each cluster node, or None if only this machine is used."""
         return None
 
     def figures(self) -> dict[str, float]:
-        """Return the executor's own resource metrics. This must be fast."""
+        """Return resource metrics that are specific to the executor. This must be fast."""
         return {}
 
     def show_demand(self, count: Callable[[], int]) -> None:  # noqa: B027 - only a cluster can grow
-        """Ask for more workers. `count` returns how many batches wait besides those in flight."""
+        """Report the demand for more workers.
+
+        Args:
+            count: Returns how many batches are waiting, not counting those in flight.
+        """
 
     @abstractmethod
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the segments of the jobs as they are produced. Call `placed` when a worker starts.
+        """Yield the segments of the jobs as they are produced.
+
+        Args:
+            jobs: The runs, each with the checkpoint from which it starts, if any.
+            placed: Called with the worker's ID when a worker starts on the jobs.
 
         Raises:
-            WorkerDied: the process that executed them is gone.
+            WorkerDied: the worker process has died.
             Interrupted: this executor has been closed.
-            ServiceLost: Ray is gone.
-            ServiceUnavailable: a worker cannot be started, or would simulate something else.
+            ServiceLost: Ray has stopped.
+            ServiceUnavailable: a worker cannot be started, or has different code or data than the
+                driver.
         """
 
     def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Do as `execute`, and also yield the worker's heartbeats, if it has any. They may return runs."""
+        """Like `execute`, but also yield the worker's heartbeats, if it sends any.
+
+        A heartbeat may list runs that the worker gives back without executing them.
+        """
         return self.execute(jobs, placed)
 
     @abstractmethod
     def close(self) -> None:
-        """Stop all jobs at once, wherever they are; they can be resumed from their last checkpoint."""
+        """Stop all jobs immediately. Their runs can be resumed from their last checkpoints."""
 
 
 class WatchedExecutor(Executor):
-    """An executor whose workers send heartbeats. It defines `follow`."""
+    """An executor whose workers send heartbeats. Subclasses implement `follow`."""
 
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the segments of all jobs, also of those that a worker has returned."""
+        """Yield the segments of all jobs, and resubmit any jobs that a worker gives back."""
         while jobs:
             returned = set[str]()
             with closing(self.follow(jobs, placed)) as items:  # type: ignore[type-var]

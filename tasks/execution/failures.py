@@ -1,4 +1,4 @@
-"""Tell of failed runs when they happen: the point, the error, and the way to the debugger."""
+"""Report failed runs as they fail, with the point, the error and a command for debugging."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ MAX_TOLD = 10
 
 
 class BatchHasFailures(Exception):
-    """The result of a batch with failed runs, for an orchestrator that shows it as failed."""
+    """Carries the result of a batch with failed runs, so that an orchestrator marks it failed."""
 
     def __init__(self, done: dict[str, Execution]) -> None:
         super().__init__("a batch has failed runs")
@@ -28,21 +28,21 @@ class BatchHasFailures(Exception):
 
 
 class Failures:
-    """Tells each of the first different errors once."""
+    """Reports each distinct error once, up to `MAX_TOLD` errors."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._told = set[str]()
+        self._reported = set[str]()
         self._lock = threading.Lock()
 
     def tell(self, spec: RunSpec, error: str, log: Log) -> None:
-        """Send an error to a log and to the listener, if it is a new one."""
+        """Report a run's error to `log` and to the listener, unless it was already reported."""
         session = self._session
         first_line = error.partition("\n")[0]
         with self._lock:
-            if first_line in self._told or len(self._told) >= MAX_TOLD:
+            if first_line in self._reported or len(self._reported) >= MAX_TOLD:
                 return
-            self._told.add(first_line)
+            self._reported.add(first_line)
         (row,) = session.ledger.runs_of(session.name, keys=[spec.run_key])
         text = f"run {spec.run_key[:12]} ({label_of(session.experiment(), row)}) failed: {error}"
         if can_debug(spec.config):

@@ -1,6 +1,7 @@
-"""Find the stored warm-up from which a run can start. `sim_core/runs/warm_ups.py` explains the idea.
+"""Find the stored warm-up from which a run can start.
 
-`tasks/simulate.py` uses this only for a round whose schedule has runs with a common warm-up.
+`sim_core/runs/warm_ups.py` explains shared warm-ups. `tasks/simulate.py` uses this module only for
+a round in which some runs have a common warm-up.
 """
 
 from __future__ import annotations
@@ -37,14 +38,15 @@ class _Leader(NamedTuple):
     run: int
     run_key: str
     end: float
-    """Its later checkpoints hold its own intervention."""
+    """The step at which the warm-up ends. Later checkpoints include the leader's intervention."""
     version: str
 
 
 class WarmUps:
-    """The attempts with a checkpoint that other runs can start from. Batches use it from their threads.
+    """An index of the attempts with a checkpoint from which other runs can start.
 
-    The ledger has no column for a warm-up. So it is read once, and batches add what they store later.
+    Batches use the index from their threads. The ledger has no column that identifies a warm-up, so
+    the ledger is read once, and batches add the checkpoints that they store later.
     """
 
     def __init__(self, session: Session, model: Model) -> None:
@@ -52,12 +54,16 @@ class WarmUps:
         self._session = session
         self._model = StoredWarmUps.of(model)
         self._leaders = defaultdict[str, dict[int, _Leader]](dict)
-        """By the hash of the warm-up's settings, seed and replicate."""
+        """The leaders, by the hash of the warm-up's settings, seed and replicate."""
         self.resumable: set[str] = set()
-        """The keys of the runs that had a checkpoint before this round, also of a shorter horizon."""
-        # `fresh=true` says that results have changed although no file has. Files then prove nothing.
+        """The keys of the runs that had a checkpoint before this round, for any horizon.
+        """
+        # `fresh=true` declares that results have changed although no file has changed. In that
+        # case, unchanged files do not prove that a warm-up of another version is still valid.
         experiments = session.ledger.experiments()
-        self._trusts_other_versions = not any(each.config.get("fresh") for each in experiments)
+        self._trusts_other_versions = not any(
+            experiment.config.get("fresh") for experiment in experiments
+        )
         first_steps = select(CHECKPOINTS.c.run, func.min(CHECKPOINTS.c.step).label("step"))
         first = first_steps.group_by(CHECKPOINTS.c.run).subquery().c
         columns = (RUNS.c[name] for name in ("id", "run_key", "config", "seed", "replicate"))
@@ -73,7 +79,7 @@ class WarmUps:
                 self.resumable.add(row.run_key)
 
     def note(self, run: int, spec: RunSpec, step: int) -> None:
-        """Learn that an attempt has stored a checkpoint."""
+        """Record that the attempt with the ID `run` has stored a checkpoint at `step`."""
         self._add(run, spec.run_key, spec.identity, (spec.seed, spec.replicate), step)
 
     def _add(
@@ -85,18 +91,20 @@ class WarmUps:
             self._leaders[content_hash([settings, *seed])][run] = leader
 
     def has_one_for(self, spec: RunSpec) -> bool:
-        """Return whether a run could start from a stored warm-up. This reads no series."""
-        return next(self._usable(spec, may_be_its_own=False), None) is not None
+        """Return whether a run could start from a stored warm-up, without reading any series."""
+        return next(self._usable_checkpoints(spec, may_be_its_own=False), None) is not None
 
     def branch_for(self, spec: RunSpec, *, may_be_its_own: bool = False) -> Branch | None:
-        """Return the longest stored warm-up as the start of a run, or None if it must start at step 0.
+        """Return the longest stored warm-up for a run, or None if it must start at step 0.
 
         Args:
             spec: The run.
-            may_be_its_own: Whether the run's own warm-up counts. A run that is simulated again, for
-                whatever reason, must not take it.
+            may_be_its_own: Whether a warm-up that this same run has stored may be used. A run that
+                is simulated again, for whatever reason, must not use it.
         """
-        for leader, checkpoint, state in self._usable(spec, may_be_its_own=may_be_its_own):
+        for leader, checkpoint, state in self._usable_checkpoints(
+            spec, may_be_its_own=may_be_its_own
+        ):
             try:
                 series = dict(read_series(self._session.ledger, {leader.run: checkpoint.step}))
             except LedgerFailed as error:
@@ -109,10 +117,10 @@ class WarmUps:
             LOG.warning(NOT_USED, leader.run_key[:12], "its stored steps have another hash")
         return None
 
-    def _usable(
+    def _usable_checkpoints(
         self, spec: RunSpec, *, may_be_its_own: bool
     ) -> Iterator[tuple[_Leader, Checkpoint, Arrays]]:
-        """Yield the checkpoints that are whole and that the model accepts, each with the run's state."""
+        """Yield the intact checkpoints that the model accepts, each with its leader and state."""
         for leader, place, is_same_version in self._candidates(spec):
             key = leader.run_key
             if key == spec.run_key and not may_be_its_own:
@@ -132,9 +140,12 @@ class WarmUps:
                 yield leader, checkpoint, state
 
     def _candidates(self, spec: RunSpec) -> Iterator[tuple[_Leader, Stored, bool]]:
-        """Yield the checkpoints within a run's warm-up: the latest step first, then its own version."""
+        """Yield the checkpoints within a run's warm-up, latest step first.
+
+        For equal steps, checkpoints from the same model version as the run come first.
+        """
         settings, end, version = self._model.warm_up_of(spec.identity)
-        last = spec.steps - 1  # a run gets its results from steps of its own
+        last = spec.steps - 1  # a run must simulate at least one step itself to get its results
         last = last if end is None else min(end, last)
         known = dict(self._leaders.get(content_hash([settings, spec.seed, spec.replicate]), {}))
         leaders = {
@@ -144,11 +155,11 @@ class WarmUps:
         }
         if not leaders:
             return
-        found = [
+        candidates = [
             (step, leaders[run].version == version, run, place)
             for run, places in self._session.ledger.checkpoints_of(list(leaders)).items()
             for step, place in places
             if 0 < step <= min(last, leaders[run].end)
         ]
-        for _, is_same_version, run, place in sorted(found, key=lambda c: c[:3], reverse=True):
+        for _, is_same_version, run, place in sorted(candidates, key=lambda c: c[:3], reverse=True):
             yield leaders[run], place, is_same_version

@@ -1,33 +1,38 @@
-"""Hold back the followers of an experiment until its saved warm-up has passed the check.
+"""Hold back the followers of an experiment until the saved warm-up has passed its check.
 
-A *follower* is a run that starts from the saved warm-up of another run (`sim_core/runs/warm_ups.py`). The
-check (`check_warm_up.py`) comes before the first follower, and not after the last. So no wrong result is
-ever stored, shown, reused by another command, or delivered to the user's folder.
+A *follower* is a run that starts from the saved warm-up of another run, its *leader*
+(`sim_core/runs/warm_ups.py`). The check (`check_warm_up.py`) is done before the first follower
+starts, not after the last one ends. A wrong result is therefore never stored, shown, reused by
+another command, or delivered to the user's folder.
 
-With `intervention.tax=0,0.01,0.05` and five seeds, this happens:
+For example, with `intervention.tax=0,0.01,0.05` and five seeds:
 
-1. The five leaders start at step 0. They have the tax 0.01, because the first policy of a sweep is often
-   the control. Their followers are held back here.
-2. The first leader that takes all its steps is the *witness* of the check, which runs beside the other
-   leaders. If the model ends its runs earlier, as an epidemic does, the longest of them is taken.
-3. If the check confirms the warm-up, the followers start from there. If it finds a difference, they start
-   at step 0, with a warning that says why.
+1. The five leaders start at step 0. They use the tax 0.01, because the first policy of a sweep is
+   often the control. This module holds back their followers.
+2. The first leader that completes all its steps becomes the *witness*: the run that the check
+   repeats. The check runs in parallel with the other leaders. If the model ends its runs early, as
+   an epidemic model does, the longest run becomes the witness.
+3. If the check confirms the warm-up, the followers start from the warm-up. If the check finds a
+   difference, they start at step 0, with a warning that gives the reason.
 
-If there is no leader, because an earlier experiment has stored the warm-ups, one follower is simulated from
-step 0 to be the witness. So is a follower with another policy if the witness's policy has had no effect.
-Such a check releases no run, because the same policy may have an effect with another seed or parameter.
-After `MOST_TRIES` without a confirmation, all runs start at step 0.
+If there is no leader, because an earlier experiment has stored the warm-ups, one follower is
+simulated from step 0 to serve as the witness. If the witness's policy had no effect, a follower
+with a different policy is simulated from step 0 as the next witness. A check without an effect
+releases no run, because the same policy may have an effect with another seed or parameter value.
+After `MOST_TRIES` checks without a confirmation, all runs start at step 0.
 
-A short warm-up says little about a longer one, in which the model has gathered more state, and a loss may
-show only many steps later. So a confirmation covers no run with a later intervention or with more steps.
+A short warm-up says little about a longer one, in which the model has accumulated more state, and
+lost state may affect the results only many steps later. A confirmation therefore does not cover
+runs with a later intervention or with more steps.
 
-Runs that would go on from their own checkpoints are held back too, because those are the same kind of copy.
-One of them may have to start over to be the witness. If a command has ended before its witness did, the next
-one lets them go on. Otherwise a time limit that is shorter than a run would stop all progress.
+Runs that would resume from their own checkpoints are held back too, because a checkpoint is the
+same kind of copy as a saved warm-up. One of these runs may have to restart at step 0 to serve as
+the witness. If a command has ended before its witness finished, the next command lets these runs
+resume. Otherwise a time limit that is shorter than one run would prevent all progress.
 
-The verdict is kept in the workspace. A confirmation holds for the experiment, so that resuming it repeats
-nothing. A difference holds for this version of the model, whose runs with an intervention then neither take
-checkpoints nor resume from them.
+The verdict is stored in the workspace. A confirmation applies to the experiment, so resuming the
+experiment does not repeat the check. A difference applies to this version of the model: from then
+on, its runs with an intervention neither save checkpoints nor resume from them.
 """
 
 from __future__ import annotations
@@ -52,21 +57,27 @@ from quorumlab.tasks.execution.warm_up_verdict import Finding, Verdict
 from quorumlab.tasks.session import Session
 
 MOST_TRIES = 3
-"""Each try without a confirmation may take a whole run, while the other followers wait."""
+"""The maximum number of checks without a confirmation.
+
+Each check may take as long as a whole run, while the other followers wait.
+"""
 ENOUGH_ENDED = 10
-"""If the model ends all runs early, the witness is the longest of so many. Followers wait for those."""
+"""If the model ends all runs early, the witness is the longest of this many runs.
+
+The followers wait until these runs have ended.
+"""
 NO_WITNESS = (
     "the warm-up is not shared, because it could not be checked: the runs that were tried showed no "
     "effect of their policy, or did not end"
 )
-"""A note and no warning, since it costs only time."""
+"""This is a note instead of a warning, because not sharing the warm-up only costs time."""
 
 
 class _Reach(NamedTuple):
-    """What a check must cover for a run."""
+    """The intervention step and the horizon that a check must cover for a run."""
 
     step: int
-    """The step of its intervention, or 0 if it ends without one."""
+    """The step of the run's intervention, or 0 if the run ends before any intervention."""
     horizon: int
 
     @classmethod
@@ -90,20 +101,21 @@ NOTHING = _Reach(-1, -1)
 
 @dataclass
 class _Trust:
-    """What is known about the saved warm-ups of one version of a model."""
+    """The state of the warm-up check for one version of a model."""
 
     refusal_file: Path
     record_file: Path
-    """Has this experiment's `confirmed`, and how many of its witnesses have not ended."""
+    """Stores this experiment's `confirmed` list, and its number of unfinished witnesses.
+    """
     confirmed: list[_Reach] = field(default_factory=list)
     holds_resumed: bool = True
     refusal: Verdict | None = None
     n_tries: int = 0
     agreed: set[str] = field(default_factory=set)
-    """The policies whose runs have agreed, without showing an effect."""
+    """The policies whose repeated runs matched the stored runs, but showed no effect."""
     held: list[RunSpec] = field(default_factory=list)
     expected: dict[str, RunSpec] = field(default_factory=dict)
-    """The runs that have been let go from step 0 and have not ended, by key."""
+    """The runs that were released to start at step 0 and have not ended yet, by run key."""
     witnesses: list[_Ended] = field(default_factory=list)
     is_checking: bool = False
 
@@ -114,7 +126,7 @@ class _Trust:
             )
         if self.record_file.exists():
             record = json.loads(self.record_file.read_text())
-            self.confirmed = [_Reach(*each) for each in record["confirmed"]]
+            self.confirmed = [_Reach(*reach) for reach in record["confirmed"]]
             self.n_tries = record["n_tries"]
             self.holds_resumed = self.n_tries == 0
 
@@ -126,29 +138,29 @@ class _Trust:
         if self.refusal is not None:
             return True
         reach = _Reach.of(spec)
-        return any(each.covers(reach) for each in self.confirmed)
+        return any(confirmed.covers(reach) for confirmed in self.confirmed)
 
     def is_untried(self, spec: RunSpec) -> bool:
         """Return whether a check with this run could show something new."""
-        return not self.is_decided(spec) and not (self.agreed and _policy(spec) in self.agreed)
+        return not self.is_decided(spec) and not (self.agreed and _policy_key(spec) in self.agreed)
 
     def farthest(self, specs: Iterable[RunSpec]) -> _Reach:
-        """Return the latest intervention that is still to be tried, with its longest horizon."""
+        """Return the latest unchecked intervention step of these runs, with its longest horizon."""
         return max(map(_Reach.of, filter(self.is_untried, specs)), default=NOTHING)
 
 
 class Followers:
-    """Decides which runs may start from a saved warm-up. One object serves all rounds of a command.
+    """Decides which runs may start from a saved warm-up.
 
-    The loop in `tasks/simulate.py` calls all methods except `may_follow`, `starts_over`, `refusal` and
-    `learn`, which batches call from their threads.
+    One instance serves all rounds of a command. Batches call `may_follow`, `starts_over`, `refusal`
+    and `learn` from their threads. The loop in `tasks/simulate.py` calls all other methods.
     """
 
     def __init__(self, session: Session) -> None:
         self._session = session
         self._trusts: dict[str, _Trust] = {}
-        """By the hash of the model's name and version."""
-        self._of_points: dict[str, _Trust] = {}
+        """The state of each check, by the hash of the model's name and version."""
+        self._trust_by_point: dict[str, _Trust] = {}
         self._verdicts: list[tuple[RunSpec, Verdict]] = []
         self._warm_ups: WarmUps | None = None
         self._resumed: Collection[str] = ()
@@ -156,16 +168,16 @@ class Followers:
         self._has_groups = False
 
     def begin_round(self, warm_ups: WarmUps) -> None:
-        """Take the stored warm-ups."""
+        """Begin a new round with the given stored warm-ups."""
         self._warm_ups = warm_ups
         self._resumed = warm_ups.resumable
-        self._of_points = {}
+        self._trust_by_point = {}
         for trust in self._trusts.values():
             trust.expected.clear()
-            trust.witnesses.clear()  # a method may have taken them out of the experiment
+            trust.witnesses.clear()  # the method may have removed these runs from the experiment
 
     def note_groups(self, groups: Iterable[Sequence[RunSpec]]) -> None:
-        """Learn which runs of the round have a warm-up in common."""
+        """Record whether any runs of the round have a warm-up in common."""
         self._has_groups = any(len(group) > 1 for group in groups)
 
     def admit(self, specs: Iterable[RunSpec]) -> list[RunSpec]:
@@ -198,7 +210,7 @@ class Followers:
         return any(trust.held for trust in self._trusts.values())
 
     def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
-        """Take some of the held runs away, and return them."""
+        """Remove and return the held runs for which `is_removed` is true."""
         removed: list[RunSpec] = []
         for trust in self._trusts.values():
             removed += filter(is_removed, trust.held)
@@ -206,21 +218,27 @@ class Followers:
         return removed
 
     def ended(self, done: Mapping[str, Execution], errors: Collection[str]) -> None:
-        """Learn how the runs of a batch have ended."""
+        """Record the ended runs of a batch, and keep those that can serve as witnesses.
+
+        Args:
+            done: The execution of each run of the batch, by run key.
+            errors: The keys of the runs that have failed.
+        """
         for trust in self._trusts.values():
             for key, execution in done.items():
                 spec = trust.expected.pop(key, None)
-                is_whole = not (execution.resumed_from_step or execution.steps_shared)
-                is_whole &= execution.is_over and key not in errors
-                if spec is not None and is_whole and trust.is_untried(spec):
+                is_uninterrupted = not (execution.resumed_from_step or execution.steps_shared)
+                is_uninterrupted &= execution.is_over and key not in errors
+                if spec is not None and is_uninterrupted and trust.is_untried(spec):
                     (row,) = self._session.ledger.runs_of(self._session.name, keys=[key])
                     trust.witnesses.append(_Ended(spec, row.details.get(LENGTH, spec.steps)))
 
     def released(self, *, is_idle: bool) -> list[RunSpec]:
-        """Return the held runs that can go now: after a verdict, or to become a witness.
+        """Return the held runs that can start now, either after a verdict or as a witness.
 
         Args:
-            is_idle: Whether no run is executed or waits for a worker. No witness can come then.
+            is_idle: Whether no run is executing or waiting for a worker. In that case no witness
+                will arrive unless a run is released.
         """
         released = []
         while self._verdicts:
@@ -228,7 +246,7 @@ class Followers:
         for trust in self._trusts.values():
             if is_idle and not released:  # other commands have taken the runs that were expected
                 trust.expected.clear()
-            if trust.held and not trust.is_checking and not self._witness_in(trust):
+            if trust.held and not trust.is_checking and not self._choose_witness(trust):
                 expected = trust.farthest(trust.expected.values())
                 is_hopeless = is_idle and not released
                 if expected < trust.farthest(trust.held) or is_hopeless:
@@ -236,20 +254,25 @@ class Followers:
         return released
 
     def witness(self) -> RunSpec | None:
-        """Return the run with which a check should begin now, if any. Then call `begin_check`."""
+        """Return the run with which a check should begin now, if any.
+
+        Call `begin_check` when the check starts.
+        """
         for trust in self._trusts.values():
-            if trust.held and not trust.is_checking and (spec := self._witness_in(trust)):
+            if trust.held and not trust.is_checking and (spec := self._choose_witness(trust)):
                 return spec
         return None
 
     def begin_check(self, witness: RunSpec) -> None:
-        """Note that a batch checks this witness."""
+        """Record that a batch is checking this witness."""
         trust = self._trust_of(witness)
-        trust.witnesses = [each for each in trust.witnesses if each.spec is not witness]
+        trust.witnesses = [
+            candidate for candidate in trust.witnesses if candidate.spec is not witness
+        ]
         trust.is_checking = True
 
     def learn(self, witness: RunSpec, verdict: Verdict) -> None:
-        """Take the verdict of a check. `released` acts on it."""
+        """Record the verdict of a check. The next call of `released` acts on the verdict."""
         self._verdicts.append((witness, verdict))
 
     def may_follow(self, spec: RunSpec) -> bool:
@@ -258,13 +281,16 @@ class Followers:
         return trust.refusal is None and trust.is_decided(spec)
 
     def starts_over(self, spec: RunSpec) -> bool:
-        """Return whether a run must ignore its checkpoints, to become a witness. This holds for one start."""
+        """Return whether a run must ignore its checkpoints in order to become a witness.
+
+        This returns True only once each time that the run is chosen.
+        """
         is_chosen = spec.run_key in self._starting_over
         self._starting_over.discard(spec.run_key)
         return is_chosen
 
     def refusal(self, spec: RunSpec) -> Verdict | None:
-        """Return why no run of this model may start from a saved warm-up, if that has been decided."""
+        """Return the verdict that forbids this model's runs to use saved warm-ups, if any."""
         return self._trust_of(spec).refusal
 
     def _act_on(self, witness: RunSpec, verdict: Verdict) -> list[RunSpec]:
@@ -275,7 +301,7 @@ class Followers:
             trust.n_tries = 0
             trust.agreed.clear()
         elif verdict.finding is Finding.NO_EFFECT:
-            trust.agreed.add(_policy(witness))
+            trust.agreed.add(_policy_key(witness))
             trust.n_tries = max(trust.n_tries, len(trust.agreed))
         elif verdict.finding is not Finding.NO_WARM_UP:
             trust.refusal = verdict
@@ -286,11 +312,15 @@ class Followers:
         trust.held = [spec for spec in trust.held if not trust.is_decided(spec)]
         return decided
 
-    def _witness_in(self, trust: _Trust) -> RunSpec | None:
-        trust.witnesses = [each for each in trust.witnesses if trust.is_untried(each.spec)]
+    def _choose_witness(self, trust: _Trust) -> RunSpec | None:
+        trust.witnesses = [
+            candidate for candidate in trust.witnesses if trust.is_untried(candidate.spec)
+        ]
         if not trust.witnesses or len(trust.agreed) >= MOST_TRIES:
             return None
-        spec, n_steps = max(trust.witnesses, key=lambda each: (_Reach.of(each.spec), each.n_steps))
+        spec, n_steps = max(
+            trust.witnesses, key=lambda candidate: (_Reach.of(candidate.spec), candidate.n_steps)
+        )
         reach = _Reach.of(spec)
         expected = trust.farthest(trust.expected.values())
         if reach < max(expected, trust.farthest(trust.held)):
@@ -299,7 +329,7 @@ class Followers:
         return None if may_get_longer and len(trust.witnesses) < ENOUGH_ENDED else spec
 
     def _next_try(self, trust: _Trust) -> list[RunSpec]:
-        """Return a held run that is to become a witness, or all held runs if the tries are used up."""
+        """Release one held run to become a witness, or all held runs if no tries are left."""
         reach = trust.farthest(trust.held)
         if trust.n_tries >= MOST_TRIES or reach == NOTHING:
             trust.refusal = Verdict(Finding.UNUSABLE)
@@ -307,32 +337,38 @@ class Followers:
             held = trust.held
             trust.held = []
             return held
-        fitting = [s for s in trust.held if trust.is_untried(s) and _Reach.of(s) == reach]
-        fitting = [spec for spec in fitting if spec.run_key not in self._resumed] or fitting
-        # The strongest policy of a sweep is at one of its ends. The two ends also differ in their seeds.
-        spec = fitting[0] if trust.n_tries == MOST_TRIES - 1 else fitting[-1]
+        candidates = [s for s in trust.held if trust.is_untried(s) and _Reach.of(s) == reach]
+        candidates = [
+            spec for spec in candidates if spec.run_key not in self._resumed
+        ] or candidates
+        # The strongest policy of a sweep is its first or its last. The first and the last run also
+        # have different seeds.
+        spec = candidates[0] if trust.n_tries == MOST_TRIES - 1 else candidates[-1]
         trust.held.remove(spec)
         trust.expected[spec.run_key] = spec
         self._starting_over.add(spec.run_key)
         trust.n_tries += 1
-        # If a time limit ends each command before its witness, the followers must not wait for ever.
+        # Store the count, so that the followers do not wait indefinitely if a time limit ends each
+        # command before its witness finishes.
         trust.write(trust.n_tries)
         return [spec]
 
     def _trust_of(self, spec: RunSpec) -> _Trust:
-        if spec.point not in self._of_points:
-            model = content_hash(Provenance.of(spec.model).code_versions(spec.identity))
-            if model not in self._trusts:
+        if spec.point not in self._trust_by_point:
+            model_hash = content_hash(Provenance.of(spec.model).code_versions(spec.identity))
+            if model_hash not in self._trusts:
                 experiment = self._session.experiment()
-                own = content_hash([model, experiment.name, experiment.created_at])
+                experiment_hash = content_hash([model_hash, experiment.name, experiment.created_at])
                 folder = VersionStore(self._session.workspace.folder).folder / "resumable"
-                self._trusts[model] = _Trust(folder / f"differs-{model}", folder / f"check-{own}")
-                self._trusts[model].read()
-            self._of_points[spec.point] = self._trusts[model]
-        return self._of_points[spec.point]
+                self._trusts[model_hash] = _Trust(
+                    folder / f"differs-{model_hash}", folder / f"check-{experiment_hash}"
+                )
+                self._trusts[model_hash].read()
+            self._trust_by_point[spec.point] = self._trusts[model_hash]
+        return self._trust_by_point[spec.point]
 
 
-def _policy(spec: RunSpec) -> str:
-    """Return what tells a run's intervention from others."""
+def _policy_key(spec: RunSpec) -> str:
+    """Return a string that identifies a run's intervention."""
     section: Any = getattr(spec.resolved().config, INTERVENTION)
     return repr(section)

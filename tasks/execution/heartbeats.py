@@ -1,8 +1,9 @@
-"""Simulate a batch, and say each second what is being executed. `runs/watch.py` explains heartbeats.
+"""Simulate a batch, and report once a second which run is executing.
 
-A worker process can send from any thread, so it simulates in its main thread
-(`sending_heartbeats`). A task of Ray and the inline executor can only yield, so there the
-simulation gets the second thread (`simulate_with_heartbeats`).
+`sim_core/runs/watch.py` explains these heartbeats. A worker process can send from any thread, so it
+simulates in its main thread and sends heartbeats from a second thread (`sending_heartbeats`). A Ray
+task and the inline executor can only yield their items, so there the simulation runs in the second
+thread (`simulate_with_heartbeats`).
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ HEARTBEAT_SECONDS = 1.0
 
 
 def watch_of(jobs: Sequence[Job]) -> Watch:
-    """Return the watch of a batch. Runs with common steps or a profiler stay in it."""
+    """Return the `Watch` for a batch.
+
+    Runs that share steps with other runs, or that are profiled, are never returned to the driver.
+    """
     groups = prefix_batches([spec for spec, _ in jobs if spec.profile == "off"])
     return Watch(group[0].run_key for group in groups if len(group) == 1)
 
@@ -55,7 +59,17 @@ def simulate_with_heartbeats(
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> Iterator[Item]:
-    """Yield heartbeats among the items of a batch. Another thread makes each item when it is asked for."""
+    """Simulate jobs, and yield their items interleaved with heartbeats.
+
+    A second thread computes each item when the caller requests it.
+
+    Args:
+        jobs: The runs, each with the checkpoint from which it starts, if any.
+        watch: Tracks the current run, and creates the heartbeats.
+        open_remote: Creates an object in another process, for a simulation that is split into
+            partitions.
+        clock: Returns the current time in seconds.
+    """
     is_closed = False
 
     def stopping_clock() -> float:
@@ -69,15 +83,15 @@ def simulate_with_heartbeats(
     with ThreadPoolExecutor(1, thread_name_prefix="simulation") as thread:
         try:
             while True:
-                coming = thread.submit(context.run, lambda: next(items, None))
-                while not wait([coming], max(0.0, due - time.monotonic())).done:
+                future = thread.submit(context.run, lambda: next(items, None))
+                while not wait([future], max(0.0, due - time.monotonic())).done:
                     due = time.monotonic() + HEARTBEAT_SECONDS
                     if (heartbeat := watch.heartbeat()) is not None:
                         yield heartbeat
-                if (item := coming.result()) is None:
+                if (item := future.result()) is None:
                     return
                 yield item
-                del item, coming  # it may be large
+                del item, future  # the item may be large
         finally:
             is_closed = True
             thread.submit(context.run, items.close).result()

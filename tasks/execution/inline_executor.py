@@ -1,4 +1,4 @@
-"""Execute batches in the driver's own process."""
+"""Execute batches in the driver process."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class InlineExecutor(WatchedExecutor):
         self._is_closed = True
 
     def _clock(self) -> float:
-        """Return the time, which is read after each step."""
+        """Return the time, or raise `Interrupted` after `close`. Runs call this after each step."""
         if self._is_closed:
             raise Interrupted(CLOSED)
         return time.monotonic()

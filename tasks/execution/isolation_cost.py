@@ -1,7 +1,8 @@
-"""Say once if `isolation=none` would save a quarter of the time of the runs.
+"""Suggest `isolation=none`, once, if it would save more than a quarter of the runs' time.
 
-A run's isolation lasts from the request to the call of the model. A worker's first runs also wait for
-imports, which `isolation=none` would not save. So the median of the latest runs stands for all of them.
+The isolation time of a run lasts from the request until the model is called. A worker's first runs
+also wait for imports, which `isolation=none` would not avoid. The estimate therefore uses the
+median of the latest runs for all runs.
 """
 
 from __future__ import annotations
@@ -20,29 +21,32 @@ N_LATEST = 25
 
 
 class IsolationCost:
-    """The time that runs have spent on their isolation, and on all else. Thread-safe."""
+    """Compares the time that runs spend on isolation with their remaining time. Thread-safe."""
 
     def __init__(self, note: Callable[[str], None]) -> None:
         self._note = note
         self._lock = threading.Lock()
         self._latest: deque[float] = deque(maxlen=N_LATEST)
         self._n_isolated = 0
-        self._rest = 0.0
-        self._has_told = False
+        self._other_seconds = 0.0
+        self._has_reported = False
 
     def add(self, used: Resources) -> None:
-        """Count a segment."""
+        """Add the times of one segment."""
         with self._lock:
-            self._rest += used.wall_seconds - used.start_seconds - used.isolation_seconds
-            if self._has_told or not used.isolation_seconds:
+            self._other_seconds += used.wall_seconds - used.start_seconds - used.isolation_seconds
+            if self._has_reported or not used.isolation_seconds:
                 return
             self._latest.append(used.isolation_seconds)
             self._n_isolated += 1
             isolation = self._n_isolated * statistics.median_low(self._latest)
-            is_notable = isolation > max(NOTABLE_SECONDS, NOTABLE_SHARE * (isolation + self._rest))
+            is_notable = isolation > max(
+                NOTABLE_SECONDS, NOTABLE_SHARE * (isolation + self._other_seconds)
+            )
             if is_notable and self._n_isolated > 1:
-                self._has_told = True
+                self._has_reported = True
                 self._note(
                     f"starting each run afresh has taken {isolation:.0f} s so far, and the runs "
-                    f"themselves {self._rest:.1f} s. If they change no global state, set isolation=none"
+                    f"themselves {self._other_seconds:.1f} s. If they change no global state, "
+                    "set isolation=none"
                 )

@@ -1,14 +1,16 @@
-"""Begin a sweep in worker processes, and move to the Ray of `quorumlab up` only if that is worth it.
+"""Start a sweep in worker processes, and move to the Ray of `quorumlab up` only if it pays off.
 
-That Ray lets the experiments of a workspace take turns on the CPUs. But joining it takes seconds,
-and each of its workers imports the model's libraries for itself, which can outlast a small sweep.
-How long a sweep takes is not known before it runs. So an experiment that is alone begins at once,
-in forks of its command. It moves when it has proved so long that the joining matters little, or as
-soon as another experiment wants the CPUs too. Batches that have begun stay where they are.
+That Ray instance lets the experiments of a workspace share the CPUs. However, connecting to it
+takes seconds, and each Ray worker imports the model's libraries separately, which can take longer
+than a small sweep. The duration of a sweep is not known in advance. An experiment that is alone in
+its workspace therefore starts immediately, in forks of the driver. It moves to Ray when it has run
+for so long that the time to connect matters little, or as soon as another experiment needs the CPUs
+too. Batches that have already started stay in their worker processes.
 
-For example, 75 quick runs never join Ray. A sweep of an hour joins it after half a minute.
+For example, a sweep of 75 quick runs never connects to Ray. A sweep that takes an hour connects
+after half a minute.
 
-`open_executor.py` decides which commands begin in this way.
+`open_executor.py` decides which commands start like this.
 """
 
 from __future__ import annotations
@@ -23,13 +25,13 @@ from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 ALONE_SECONDS = 30.0
 LOOK_SECONDS = 1.0
-"""Time between two looks for other experiments."""
+"""Time between two checks for other experiments."""
 
 
 class LateRay(WatchedExecutor):
-    """Passes batches to one executor, and later to another."""
+    """Passes batches to worker processes at first, and to Ray later."""
 
-    max_batch_seconds = 5.0  # as on the shared Ray, so that it can make way soon
+    max_batch_seconds = 5.0  # as on the shared Ray, so that other experiments soon get a CPU
 
     def __init__(
         self,
@@ -38,12 +40,19 @@ class LateRay(WatchedExecutor):
         is_alone: Callable[[], bool],
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """`join` returns the executor on Ray, or None if Ray cannot be used. It is called at most once."""
+        """Start with the worker processes.
+
+        Args:
+            processes: The executor that is used first.
+            join: Returns the Ray executor, or None if Ray cannot be used. Called at most once.
+            is_alone: Returns whether no other experiment is simulating in the workspace.
+            clock: Returns the current time in seconds.
+        """
         self._processes = self._current = processes
         self._join: Callable[[], Executor | None] | None = join
         self._is_alone = is_alone
         self._clock = clock
-        self._began = self._looked = clock()
+        self._began = self._checked_at = clock()
         self.max_in_flight = processes.max_in_flight
         self._lock = threading.Lock()
         self._n_in_processes = 0
@@ -52,15 +61,18 @@ class LateRay(WatchedExecutor):
         return self._current.describe()
 
     def figures(self) -> dict[str, float]:
-        """Return the figures of the executor that gets the next batch."""
+        """Return the resource metrics of the current executor."""
         return self._current.figures()
 
     def show_demand(self, count: Callable[[], int]) -> None:
-        """Move to Ray if the time has come. `count` is 0 once less than a minute of work is waiting."""
+        """Move to Ray if another experiment needs the CPUs, or if this experiment is long.
+
+        `count` returns 0 when less than a minute of work is waiting.
+        """
         now = self._clock()
-        if self._join is None or now < self._looked + LOOK_SECONDS:
+        if self._join is None or now < self._checked_at + LOOK_SECONDS:
             return
-        self._looked = now
+        self._checked_at = now
         if not self._is_alone() or (now >= self._began + ALONE_SECONDS and count()):
             join = self._join
             self._join = None
@@ -73,7 +85,7 @@ class LateRay(WatchedExecutor):
     def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the results of the jobs from the executor of the moment."""
+        """Yield the results of the jobs from the current executor."""
         with self._lock:
             executor = self._current
             if executor is self._processes:

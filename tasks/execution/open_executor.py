@@ -1,16 +1,17 @@
 """Choose and start an executor. All executors give the same results.
 
-Ray takes seconds to start, and worker processes almost none. So `executor=auto` chooses like this:
+Ray takes seconds to start, whereas worker processes start almost immediately. `executor=auto`
+therefore chooses as follows:
 
-- Without `quorumlab up`, it takes worker processes. It starts a Ray of its own only for simulations
-  of at least `AUTO_MIN_NODES` agents, or for those that are split into partitions.
-- With `up`, it takes the Ray that `up` keeps, on which experiments share the CPUs. A small
-  simulation that is alone in the workspace begins in worker processes, and joins that Ray only
-  later (`late_ray`).
-- If the Ray that it has chosen does not work, it warns, and takes worker processes.
+- Without `quorumlab up`, it uses worker processes. It starts a private Ray instance only for
+  simulations that have at least `AUTO_MIN_NODES` agents or are split into partitions.
+- With `up`, it uses the Ray instance that `up` keeps running, on which experiments share the CPUs.
+  A small simulation that is alone in the workspace starts in worker processes, and connects to that
+  Ray instance only later (`late_ray`).
+- If the chosen Ray instance does not work, it warns and falls back to worker processes.
 
-An executor that the user has named is not replaced if it fails. In `min_nodes`, a *node* is an
-agent of the built-in model's network, and not a node of a Ray cluster.
+There is no fallback for an executor that the user has chosen explicitly. In `min_nodes`, a *node*
+is an agent in the built-in model's network, not a node of a Ray cluster.
 """
 
 from __future__ import annotations
@@ -49,15 +50,24 @@ def open_executor(
     workspace: Path | None = None,
     is_alone: Callable[[], bool] = lambda: False,
 ) -> Iterator[Executor]:
-    """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
+    """Start an executor, yield it, and stop it when the block ends.
 
-    Without a size, they count as large enough for Ray. Its workers log to `log`. `executor=auto` prefers
-    the Ray that `up` keeps for `workspace`, but joins it late if the experiment `is_alone` there. If it
-    chooses a Ray that does not work, it calls `warn` and worker processes take over.
+    Args:
+        config: The executor settings.
+        log: Where the workers write their logs.
+        size: The number of agents in the largest simulation. If None, the simulations count as
+            large enough for Ray.
+        warn: Called with warnings, for example when `executor=auto` falls back to worker processes
+            because Ray does not work.
+        needs: The resources and environment that the runs require.
+        workspace: `executor=auto` prefers the Ray instance that `up` runs for this workspace.
+        is_alone: Returns whether no other experiment is simulating in the workspace. If so, a small
+            simulation connects to that Ray instance only later.
 
     Raises:
-        UserError: the token of the cluster is missing.
-        ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
+        UserError: the cluster's token is missing.
+        ServiceUnavailable: Ray or a worker process does not start, or there is no cluster at the
+            given address.
     """
     if config.submits_job:
         raise ConfigurationError("executor=slurm is for whole experiments. Here, use executor=auto")
@@ -76,7 +86,7 @@ def open_executor(
             if (config.kind, chosen.kind) != ("auto", "ray_local"):
                 raise
             failure = NO_SHARED_RAY if shared else "Ray failed to start"
-            warn(_without_ray(failure, error))
+            warn(_fallback_warning(failure, error))
             executor = stack.enter_context(_start_processes(config, log, needs))
             executor.reason = failure
         else:
@@ -88,13 +98,16 @@ def open_executor(
         yield executor
 
 
-def _without_ray(failure: str, error: ExecutorStartError) -> str:
+def _fallback_warning(failure: str, error: ExecutorStartError) -> str:
     reason = first_line(error.__cause__ or error)
     return f"{failure}: {reason}. Using worker processes, which give the same results"
 
 
 def _begins_without_ray(config: ExecutorConfig, size: int, is_alone: Callable[[], bool]) -> bool:
-    """Return whether `executor=auto` may begin as it would without `up`. Forms set `min_nodes`."""
+    """Return whether `executor=auto` may start in worker processes although `up` is running.
+
+    This is never the case for experiments from Prefect's forms, because they set `min_nodes`.
+    """
     is_small = worth_starting(config, size).kind == "processes"
     return config.min_nodes is None and is_small and is_alone()
 
@@ -113,12 +126,13 @@ def _joining_late(
 
         def join() -> Executor | None:
             on_ray = config.model_copy(update={"kind": "ray_local"})
-            if (now := find_shared_ray(shared.workspace)) is None:  # `down` has come in between
+            if (current_ray := find_shared_ray(shared.workspace)) is None:
+                # `quorumlab down` has stopped Ray in the meantime.
                 return None
             try:
-                return stack.enter_context(_start(on_ray, log, needs, warn, now))
+                return stack.enter_context(_start(on_ray, log, needs, warn, current_ray))
             except ExecutorStartError as error:
-                warn(_without_ray(NO_SHARED_RAY, error))
+                warn(_fallback_warning(NO_SHARED_RAY, error))
                 processes.reason = NO_SHARED_RAY
                 return None
 
@@ -128,7 +142,13 @@ def _joining_late(
 def worth_starting(
     config: ExecutorConfig, size: int, workspace: Path | None = None
 ) -> ExecutorConfig:
-    """Choose between Ray and worker processes by the size of the largest simulation, and by `up`."""
+    """Return the settings with the executor kind that is worth starting: Ray or processes.
+
+    Args:
+        config: The executor settings.
+        size: The number of agents in the largest simulation.
+        workspace: If `up` runs Ray for this workspace, `executor=auto` prefers Ray.
+    """
     if _shared_ray(config, workspace):
         config = preferring_ray(config)
     if config.kind in ("inline", "processes"):
@@ -141,7 +161,14 @@ def worth_starting(
 def describe_start(
     config: ExecutorConfig, size: int, workspace: Path, is_alone: Callable[[], bool]
 ) -> str:
-    """Say what `open_executor` is about to do."""
+    """Return a progress message that describes which executor `open_executor` will start.
+
+    Args:
+        config: The executor settings.
+        size: The number of agents in the largest simulation.
+        workspace: Workspace folder.
+        is_alone: Returns whether no other experiment is simulating in the workspace.
+    """
     if _shared_ray(config, workspace) and _begins_without_ray(config, size, is_alone):
         return "starting processes"
     kind = worth_starting(config, size, workspace).kind
@@ -167,7 +194,7 @@ def _min_nodes(config: ExecutorConfig) -> int:
 
 
 def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
-    """Start as many workers as the smallest runs fit on this machine; at least one."""
+    """Set `num_cpus` to the number of smallest runs that fit on this machine, at least one."""
     if needs.cpus == 1 and needs.memory_mb is None:
         return config
     n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb())

@@ -1,4 +1,4 @@
-"""How stages and batches are run without Prefect. `flows/flow_run.py` has the subclass that uses it."""
+"""Run stages and batches without Prefect. The Prefect subclass is in `flows/flow_run.py`."""
 
 from __future__ import annotations
 
@@ -17,11 +17,14 @@ from quorumlab.tasks.session import LOG
 P = ParamSpec("P")
 Result = TypeVar("Result")
 MAX_THREADS = 1_000
-"""A thread waits for each batch in flight; `executor.max_in_flight` limits their number."""
+"""Upper bound on batch threads.
+
+Each batch in flight has one thread, so in practice `executor.max_in_flight` limits their number.
+"""
 
 
 class Orchestrator:
-    """Runs stages in this thread and batches in others, without any server."""
+    """Runs stages in the calling thread and batches in other threads, without a server."""
 
     _threads: ThreadPoolExecutor | None = None
 
@@ -41,13 +44,13 @@ class Orchestrator:
         return self._threads.submit(simulate_batch, batch, context, self.log)
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
-        """Show how many steps are committed, besides what the terminal shows."""
+        """Report the number of committed steps, in addition to the terminal's display."""
 
     def show_activity(self, activity: Activity, n_failed: int) -> None:
-        """Show what is executing and what waits, as `status` does."""
+        """Report which runs are executing and how many are waiting, like `quorumlab status`."""
 
     def show_results(self, outcome: Outcome) -> None:
-        """Show the results, besides what the terminal shows."""
+        """Report the results, in addition to the terminal's display."""
 
     def close(self) -> None:
         """Release the threads once no batch is running."""

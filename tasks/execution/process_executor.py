@@ -1,8 +1,9 @@
-"""Execute batches in worker processes, without Ray or a server. Each runs `worker_process`.
+"""Execute batches in worker processes, without Ray or a server.
 
-A worker serves one batch at a time, over a socket, and is used again for the next. If it dies, or
-its batch is stopped early, it is closed, and its slot gets a new worker when a batch needs one. A
-worker exits as soon as its socket closes, so it does not outlive a killed driver.
+Each worker runs the module `worker_process`. It receives one batch at a time over a socket, and is
+reused for the next batch. If a worker dies, or its batch is stopped early, the worker is closed,
+and a replacement starts when a batch needs one. A worker exits as soon as its socket closes, so it
+does not outlive a killed driver.
 """
 
 from __future__ import annotations
@@ -36,10 +37,10 @@ class Worker(ChildProcess):
     """One worker process. It stores nothing, so it may be killed at any time."""
 
     def __init__(self, nice: int) -> None:
-        """Start the process. It waits for `begin`.
+        """Start the process, which then waits for `begin`.
 
         Raises:
-            ServiceUnavailable: the system starts no process.
+            ServiceUnavailable: the operating system cannot start the process.
         """
         self.nice = nice
         try:
@@ -50,21 +51,21 @@ class Worker(ChildProcess):
             raise ExecutorStartError(what="a worker process", reason=error) from error
 
     def prepare(self, preparations: Sequence[Preparation]) -> None:
-        """Have it call some functions, before `begin`."""
-        with contextlib.suppress(OSError):  # a dead one is not used
+        """Have the worker call the given setup functions. Call this before `begin`."""
+        with contextlib.suppress(OSError):  # a dead worker is never used
             for preparation in preparations:
                 self.connection.send(preparation)
 
     def begin(self, log: LogTarget | None) -> None:
-        """Give it the log and the variables of its experiment."""
-        with contextlib.suppress(OSError):  # `execute` says why it has died
+        """Send the experiment's log target and environment variables to the worker."""
+        with contextlib.suppress(OSError):  # `execute` reports why the worker has died
             self.connection.send((log, os.environ | WORKER_ENVIRONMENT))
 
     def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
-        """Yield the worker's results.
+        """Send jobs to the worker, and yield its results.
 
         Raises:
-            WorkerDied: the process is gone.
+            WorkerDied: the worker process has died.
         """
         try:
             self.connection.send(list(jobs))
@@ -75,7 +76,7 @@ class Worker(ChildProcess):
 
 
 class _Spares:
-    """Fresh workers that are started ahead for the next experiment, as many as the last one had."""
+    """Workers that are started in advance for the next experiment, as many as the last one used."""
 
     def __init__(self) -> None:
         self.ready: list[Worker] = []
@@ -101,7 +102,7 @@ _spares: ContextVar[_Spares] = ContextVar("spares")
 
 @contextlib.contextmanager
 def spare_workers() -> Iterator[Callable[[Sequence[Preparation]], None]]:
-    """Yield a function that starts the workers of the next experiment in this block."""
+    """Yield a function that starts workers in advance for the next experiment in this block."""
     spares = _Spares()
     token = _spares.set(spares)
     try:
@@ -123,10 +124,17 @@ class ProcessExecutor(WatchedExecutor):
         log: LogTarget | None = None,
         preparations: Sequence[Preparation] = (),
     ) -> None:
-        """Start the workers; jobs beyond their number wait for one that is free.
+        """Start the workers. If all workers are busy, a batch waits until one is free.
+
+        Args:
+            n_workers: The number of worker processes.
+            max_in_flight: The number of batches that the executor accepts at once.
+            nice: The amount by which each worker raises its nice value.
+            log: Where the workers write their logs.
+            preparations: Setup functions that each worker calls before its first batch.
 
         Raises:
-            ServiceUnavailable: the system starts no process.
+            ServiceUnavailable: the operating system cannot start a process.
         """
         self.max_in_flight = max_in_flight
         self._n_workers = n_workers
@@ -152,7 +160,7 @@ class ProcessExecutor(WatchedExecutor):
     def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the results of the jobs as a worker makes them.
+        """Yield the results of the jobs as a worker produces them.
 
         If the caller stops early, the worker is killed and replaced.
         """
@@ -175,11 +183,11 @@ class ProcessExecutor(WatchedExecutor):
                 self._free.put(worker if is_ready else None)
 
     def close(self) -> None:
-        """End all workers, and interrupt the threads that still wait for one."""
+        """Kill all workers, and interrupt the threads that are still waiting for a worker."""
         with self._lock:
             self._is_closed = True
             for worker in self._busy:
-                worker.kill()  # closed by the thread that uses it
+                worker.kill()  # the thread that uses the worker closes it
             with contextlib.suppress(queue.Empty):
                 while True:
                     if (idle := self._free.get_nowait()) is not None:
@@ -191,7 +199,7 @@ class ProcessExecutor(WatchedExecutor):
         worker = self._free.get()
         with self._lock:
             if self._is_closed:
-                self._free.put(None)  # for the next thread that waits
+                self._free.put(None)  # wake the next waiting thread
                 raise Interrupted(CLOSED)
             worker = worker or self._start()
             self._busy.add(worker)

@@ -1,7 +1,8 @@
 """Keep Ray from contacting anything outside the cluster, and from writing to the terminal.
 
-Even with usage statistics off, the API server of a head node asks the metadata addresses of three clouds
-unless `~/ray_bootstrap_config.yaml` exists. After `ray start` it also reports that statistics are off.
+Even with usage statistics disabled, the API server of a head node queries the metadata addresses of
+three cloud providers, unless `~/ray_bootstrap_config.yaml` exists. After `ray start`, it also sends
+a report that statistics are disabled. A *quiet* Ray instance does neither.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from quorumlab.sim_core.system.machine.operating_system import MAX_SOCKET_PATH
 MAX_TMPDIR = MAX_SOCKET_PATH - 68
 """Ray adds up to 68 bytes for the paths of its sockets."""
 API_SERVER = "dashboard"
-"""Ray's name for the type of that process."""
+"""Ray's name for the process type of the API server."""
 RELIED_ON = (
     ("_private/ray_constants.py", rf'PROCESS_TYPE_DASHBOARD = "{API_SERVER}"'),
     (
@@ -34,17 +35,24 @@ RELIED_ON = (
     ("_common/usage/usage_lib.py", r"with open\(cluster_config_file_path\)"),
     ("dashboard/modules/usage_stats/usage_stats_head.py", r"~/ray_bootstrap_config\.yaml"),
 )
-"""Files of Ray, and what each must have for the API server to get our home and to find its file there."""
+"""Source files of Ray, each with a pattern that `quiet_ray` depends on.
+
+The patterns confirm that the API server will get quorumlab's substitute home folder, and will look
+for `ray_bootstrap_config.yaml` there.
+"""
 
 
 def start_head(**settings: Any) -> str:
-    """Start a quiet Ray that ends with this process, and return its address. It imports Ray."""
+    """Start a quiet Ray instance that exits with this process, and return its address.
+
+    This imports Ray. `settings` are passed to `ray.init`.
+    """
     import ray
 
     with quiet_ray():
         ray.init(
             address="local",
-            resources={"TPU": 0},  # Ray would ask a metadata address about a TPU
+            resources={"TPU": 0},  # otherwise Ray queries a metadata address for TPUs
             log_to_driver=False,
             logging_level=logging.ERROR,
             **settings,
@@ -53,25 +61,30 @@ def start_head(**settings: Any) -> str:
 
 
 def folder_for_sockets(more_bytes: int = 0) -> str:
-    """Return the temporary folder, or /tmp if Ray's sockets would not fit with so many bytes more."""
+    """Return the temporary folder, or /tmp if the paths of Ray's sockets would be too long.
+
+    Args:
+        more_bytes: The number of bytes that the caller will append to the folder's path.
+    """
     folder = tempfile.gettempdir()
     return folder if len(os.fsencode(folder)) + more_bytes <= MAX_TMPDIR else "/tmp"  # noqa: S108
 
 
 @contextmanager
 def quiet_ray() -> Iterator[None]:
-    """Make a head node that starts in this block quiet, unless the user has switched statistics on.
+    """Make a head node that starts in this block quiet, unless the user has enabled statistics.
 
-    Only its API server gets another home; this process and the workers keep theirs. Ray has no setting
-    for that, so this wraps its private function that starts processes. It imports Ray.
+    Only the API server gets a different home folder; this process and the workers keep theirs. Ray
+    has no setting for this, so the private function with which Ray starts processes is wrapped.
+    This imports Ray.
 
     Raises:
-        ServiceUnavailable: this version of Ray has changed what that relies on.
+        ServiceUnavailable: this version of Ray has changed the internals that the wrapper needs.
     """
     if os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0") == "1":
         yield
         return
-    _expect_known_internals()
+    _check_ray_internals()
     import ray._private.services
 
     services: Any = ray._private.services  # noqa: SLF001
@@ -90,8 +103,11 @@ def quiet_ray() -> Iterator[None]:
         services.start_ray_process = start
 
 
-def _expect_known_internals() -> None:
-    """Refuse a Ray in which `quiet_ray` would do nothing. Once it has started, it is too late to notice."""
+def _check_ray_internals() -> None:
+    """Reject a version of Ray on which `quiet_ray` would have no effect.
+
+    This must be checked in advance, because Ray sends its requests as soon as it starts.
+    """
     import ray
 
     folder = Path(ray.__file__).parent
@@ -108,14 +124,14 @@ def _expect_known_internals() -> None:
 
 @contextmanager
 def messages_to(log: logging.Logger) -> Iterator[None]:
-    """Log what Ray would print in this block, such as the state dump of a node that has died.
+    """Log the messages that Ray would print in this block, such as a dead node's state dump.
 
     `log_to_driver=False` does not cover these messages, so this replaces Ray's private function.
     """
     import ray._private.worker
 
     worker: Any = ray._private.worker  # noqa: SLF001
-    printing = worker.print_to_stdstream
+    original_print = worker.print_to_stdstream
 
     def log_lines(data: dict[str, Any], **_: object) -> None:
         log.info("Ray: %s", "\n".join(data["lines"]))
@@ -124,7 +140,7 @@ def messages_to(log: logging.Logger) -> Iterator[None]:
     try:
         yield
     finally:
-        worker.print_to_stdstream = printing
+        worker.print_to_stdstream = original_print
 
 
 def token_file() -> Path:
@@ -133,9 +149,15 @@ def token_file() -> Path:
 
 
 def require_token(*, is_head: bool) -> Path | None:
-    """Make Ray's command line use a token, unless the user has turned that off. Call it before the import.
+    """Make Ray's command line use a token, unless the user has disabled authentication.
 
-    Return the token's file if it was made now, for a head.
+    Call this before Ray is imported.
+
+    Args:
+        is_head: Whether a head node is being started. If so, a missing token is created.
+
+    Returns:
+        The path of the token file if this call has created it, otherwise None.
     """
     if os.environ.get("RAY_AUTH_MODE", "token").lower() != "token":
         return None

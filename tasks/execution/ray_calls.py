@@ -1,7 +1,8 @@
-"""Everything that the executor asks of Ray, in a process that is connected to it.
+"""The executor's calls to Ray, for use in a process that is connected to Ray.
 
-Ray's retries are off: the thread that waits for a batch notices a dead worker and decides what to
-repeat. Work and results pass as pickles, so this process need not import any model.
+Ray's retries are disabled: the thread that waits for a batch notices a dead worker, and decides
+which runs to repeat. Work and results are passed as pickles, so this process does not need to
+import any model.
 """
 
 from __future__ import annotations
@@ -16,29 +17,29 @@ from quorumlab.sim_core.text.messages import shortened, without_logins
 
 POLL_SECONDS = 1.0
 SEGMENTS_AHEAD = 4
-"""Objects that a worker may be ahead of the driver before it waits."""
+"""The number of objects that a worker may yield ahead of the driver before it blocks."""
 Result = TypeVar("Result")
 Options = Mapping[str, Any]
-"""Ray's options of a task."""
+"""The options of a Ray task."""
 
 
 def simulate_runs(work: bytes) -> Iterator[bytes]:
-    """Call a pickled generator function in a worker, and pickle what it yields."""
+    """Call a pickled generator function in a worker, and yield each of its items as a pickle."""
     for answer in pickle.loads(work)():  # noqa: S301
         yield pickle.dumps(answer)
 
 
 def wait_for_a_node() -> None:
-    """Do nothing. While this task is pending, an autoscaler counts it."""
+    """Do nothing. While this task is pending, an autoscaler counts it as demand for a node."""
 
 
 class RayCalls:
-    """Calls Ray, and raises quorumlab's errors in place of Ray's. Threads may share it."""
+    """Calls Ray, and converts Ray's exceptions to quorumlab's. Threads may share an instance."""
 
     def __init__(self) -> None:
         import ray
 
-        self._ray: Any = ray  # its stubs know neither streaming nor back-pressure
+        self._ray: Any = ray  # Ray's type stubs cover neither streaming nor back-pressure
         self._task = self._ray.remote(
             max_retries=0,
             num_returns="streaming",
@@ -50,13 +51,13 @@ class RayCalls:
         self._is_closed = False
 
     def nodes(self) -> list[dict[str, Any]]:
-        """Return the nodes, dead ones included."""
-        with self._translating():
+        """Return the cluster's nodes, including dead nodes."""
+        with self._translating_errors():
             return list(self._ray.nodes())
 
     def figures(self) -> dict[str, float]:
         """Return the resources in use."""
-        with self._translating():
+        with self._translating_errors():
             total = self._ray.cluster_resources()
             free = self._ray.available_resources()
         used = {name: total[name] - free.get(name, 0.0) for name in total}
@@ -68,22 +69,30 @@ class RayCalls:
         }
 
     def call(self, function: Callable[[], Result]) -> Result:
-        """Return the result of a function that uses Ray. Without a connection, Ray would start anew."""
-        with self._translating():
+        """Call a function that uses Ray, and return its result.
+
+        Such a function must run in the connected process. Elsewhere, it would start a new Ray
+        instance.
+        """
+        with self._translating_errors():
             return function()
 
     def within(
         self, manager: Callable[[], AbstractContextManager[Result]]
     ) -> AbstractContextManager[Result]:
-        """Enter a context that uses Ray."""
+        """Return the context manager that `manager` creates, which may use Ray."""
         return manager()
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
-        """Yield what `simulate_runs` yields in a task, and no bytes after each second without news.
+        """Run `simulate_runs` as a task and yield its items, or `b""` after each idle second.
 
-        If the caller stops early, the task's worker is killed.
+        If the caller stops iterating early, the task's worker is killed.
+
+        Args:
+            work: A pickled generator function.
+            options: The options of the Ray task.
         """
-        with self._translating():
+        with self._translating_errors():
             stream = self._task.options(**options).remote(work)
             self._streams.add(stream)
             try:
@@ -103,54 +112,57 @@ class RayCalls:
                 self._streams.discard(stream)
 
     def demand(self, n_tasks: int, options: Options) -> None:
-        """Keep so many empty tasks pending, which only a new node may execute.
+        """Keep `n_tasks` empty tasks pending, which only a newly added node may execute.
 
-        They take nothing from real tasks. Unlike `request_resources`, they add up over commands, and
-        end with this process, however that ends.
+        These placeholders take no resources from real tasks. Unlike requests made with
+        `request_resources`, the placeholders of several commands add up, and they disappear when
+        this process exits for any reason.
         """
-        with self._translating():
+        with self._translating_errors():
             pending = self._placeholders
             if pending:
                 _, pending = self._ray.wait(pending, num_returns=len(pending), timeout=0)
             while len(pending) > n_tasks:
                 self._ray.cancel(pending.pop())
             if n_more := n_tasks - len(pending):
-                present = ",".join(sorted(node["NodeID"] for node in self.nodes() if node["Alive"]))
-                elsewhere = {"ray.io/node-id": f"!in({present})"}
-                task = self._placeholder.options(**options, label_selector=elsewhere)
+                current_nodes = ",".join(
+                    sorted(node["NodeID"] for node in self.nodes() if node["Alive"])
+                )
+                selector = {"ray.io/node-id": f"!in({current_nodes})"}
+                task = self._placeholder.options(**options, label_selector=selector)
                 pending += [task.remote() for _ in range(n_more)]
             self._placeholders = pending
 
     def close(self) -> None:
-        """Cancel all tasks and end the workers that execute them."""
+        """Cancel all tasks, and kill the workers that execute them."""
         self._is_closed = True
         for task in [*self._streams, *self._placeholders]:
             self._ray.cancel(task, force=True)
 
     @contextmanager
-    def _translating(self) -> Iterator[None]:
+    def _translating_errors(self) -> Iterator[None]:
         try:
             yield
         except self._ray.exceptions.RayError as error:
-            raise self._translated(error) from error
+            raise self._translate_error(error) from error
 
-    def _translated(self, error: Exception) -> Exception:
+    def _translate_error(self, error: Exception) -> Exception:
         """Return the quorumlab error for a Ray error."""
         errors = self._ray.exceptions
         reason = first_line(error)
-        dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
+        crash_errors = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
         if isinstance(error, errors.TaskCancelledError):
             return Interrupted("the task was cancelled in Ray")
         if isinstance(error, errors.NodeDiedError):
             return WorkerDied(reason="its node is dead or out of reach")
-        if isinstance(error, (*dead, errors.ObjectLostError)):
+        if isinstance(error, (*crash_errors, errors.ObjectLostError)):
             return WorkerDied(reason=reason)
         if isinstance(error, errors.RuntimeEnvSetupError):
             lines = str(error).strip().splitlines()
-            said = " ".join(line for line in lines if "ERROR:" in line) or lines[-1]
+            details = " ".join(line for line in lines if "ERROR:" in line) or lines[-1]
             return ServiceUnavailable(
-                f"Ray cannot set up a node: {shortened(without_logins(said), 600)}. Check `requirements`, "
-                "and that the nodes have pip and reach a package index"
+                f"Ray cannot set up a node: {shortened(without_logins(details), 600)}. "
+                "Check `requirements`, and that the nodes have pip and reach a package index"
             )
         if isinstance(error, errors.RayTaskError):  # raised by our own code
             cause = getattr(error, "cause", None)
@@ -161,12 +173,12 @@ class RayCalls:
 
 
 def job_named(name: str) -> Any:
-    """Return the `job_config` that gives this process's job a name in Ray's dashboard."""
+    """Return a `job_config` that names this process's job in Ray's dashboard."""
     from ray.job_config import JobConfig
 
     return JobConfig(metadata={"job_name": name})
 
 
 def first_line(error: BaseException) -> str:
-    """Return the first line of an error's text, or its name where it has none."""
+    """Return the first line of an exception's message, or its class name if it has no message."""
     return (str(error).strip().splitlines() or [type(error).__name__])[0].rstrip(".")

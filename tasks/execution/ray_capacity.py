@@ -1,4 +1,4 @@
-"""Whether a Ray cluster has room for a run, and how long to wait for it."""
+"""Check whether a Ray cluster has a node that is large enough for a run, and wait for one."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ GROWTH_SECONDS = 1_800.0
 AUTOSCALED = "ray.io/node-group"
 """Label of the nodes of a cluster with an autoscaler."""
 Nodes = Sequence[Mapping[str, Any]]
-"""As `ray.nodes()` returns them, dead ones included."""
+"""Nodes as `ray.nodes()` returns them, including dead nodes."""
 
 
 class Capacity:
@@ -45,51 +45,55 @@ class Capacity:
         return n_runs
 
     def note_room(self) -> None:
-        """Remember that a node is large enough. If it is lost, another is waited for."""
+        """Record that a node is large enough. If that node is lost, `check` waits for another."""
         with self._lock:
             self._had_room = True
             self._waiting_since = None
 
     def check(self, nodes: Nodes) -> None:
-        """Warn once if no node is large enough, busy or not.
+        """Check that some node is large enough for a run, even if it is busy. Warn once if not.
 
         Raises:
-            ServiceUnavailable: none is to be expected, or none has joined in time.
+            ServiceUnavailable: no such node is expected to join, or none has joined in time.
         """
         if self.runs_at_once(nodes):
             return
-        patience = self._patience(nodes)
-        problem = self._describe(nodes)
+        max_wait = self._max_wait_seconds(nodes)
+        problem = self._describe_shortage(nodes)
         with self._lock:
             if self._waiting_since is None:
                 self._waiting_since = self._clock()
-                if patience:
-                    self._warn(f"{problem}. Waiting up to {patience:,.0f} s for a node to join")
-            if self._clock() - self._waiting_since >= patience:
+                if max_wait:
+                    self._warn(f"{problem}. Waiting up to {max_wait:,.0f} s for a node to join")
+            if self._clock() - self._waiting_since >= max_wait:
                 raise ServiceUnavailable(
                     f"{problem}. Add a node, ask for less in `resources` or executor.partitions, or "
                     "wait longer with executor.wait_seconds"
                 )
 
-    def _patience(self, nodes: Nodes) -> float:
+    def _max_wait_seconds(self, nodes: Nodes) -> float:
         if self._wait_seconds is not None:
             return self._wait_seconds
         has_autoscaler = any(node.get("Labels", {}).get(AUTOSCALED) for node in nodes)
         return GROWTH_SECONDS if has_autoscaler or self._had_room or not sizes_of(nodes) else 0.0
 
-    def _describe(self, nodes: Nodes) -> str:
+    def _describe_shortage(self, nodes: Nodes) -> str:
         sizes = sizes_of(nodes)
-        found = f"its largest node has {_amount(*max(sizes))}" if sizes else "no node has CPUs"
-        asked = _amount(self._needs.cpus, self._needs.memory_mb)
-        return f"a run needs {asked} on one node of the Ray cluster, but {found}"
+        available = (
+            f"its largest node has {_format_resources(*max(sizes))}"
+            if sizes
+            else "no node has CPUs"
+        )
+        required = _format_resources(self._needs.cpus, self._needs.memory_mb)
+        return f"a run needs {required} on one node of the Ray cluster, but {available}"
 
 
 def sizes_of(nodes: Nodes) -> list[tuple[float, float]]:
-    """Return CPUs and MiB of each living node that has CPUs."""
+    """Return the CPUs and MiB of each live node that has CPUs."""
     offers = [node["Resources"] for node in nodes if node["Alive"]]
-    return [(each["CPU"], each.get("memory", 0) / MIB) for each in offers if each.get("CPU")]
+    return [(offer["CPU"], offer.get("memory", 0) / MIB) for offer in offers if offer.get("CPU")]
 
 
-def _amount(cpus: float, memory_mb: float | None) -> str:
+def _format_resources(cpus: float, memory_mb: float | None) -> str:
     text = "1 CPU" if cpus == 1 else f"{cpus:g} CPUs"
     return f"{text} and {memory_mb:,.0f} MiB" if memory_mb else text

@@ -1,29 +1,35 @@
-"""Execute each batch as one streaming task of Ray.
+"""Execute each batch as one streaming Ray task.
 
-There are three Rays that a command can use:
+A command can use three kinds of Ray instance:
 
-- Its own, which it starts and ends (`ray_start`, `quiet_ray`). The driver calls it directly
-  (`ray_calls`).
-- The Ray of `quorumlab up`, which the experiments of a workspace share (`shared_ray`,
+- A private instance, which the command starts and stops (`ray_start`, `quiet_ray`). The driver
+  calls it directly (`ray_calls`).
+- The instance of `quorumlab up`, which the experiments of a workspace share (`shared_ray`,
   `shared_executor`).
-- A cluster. The driver calls these last two through a child process (`ray_link`).
+- A cluster.
 
-The way of a batch:
+The driver calls the last two through a child process (`ray_link`).
 
-1. The driver submits a task that asks for the CPUs and memory of one run. While the task waits,
-   `ray_capacity` checks that some node is large enough, since Ray itself would wait for ever.
-2. On a cluster, the worker first checks that its node would simulate what was planned
+A batch goes through these steps:
+
+1. The driver submits a task that requests the CPUs and memory of one run. While the task is
+   pending, `ray_capacity` checks that some node is large enough, because Ray itself would wait
+   indefinitely.
+2. On a cluster, the worker first checks that its node has the same code and data as the driver
    (`ray_worker`). A node that differs gets no more work (`ray_nodes`), and the batch is submitted
-   again. If the node only lacks libraries, Ray installs the model's `requirements` first.
-3. The worker streams its segments back. Nodes need no access to the workspace: checkpoints come
+   again. If the node only lacks libraries, Ray first installs the model's `requirements`.
+3. The worker streams its segments back. Nodes need no access to the workspace: checkpoints are sent
    with the task, or through `ray_relay` if they are large.
 
-For example, if a node has other data in an input file, the user gets one warning, and the other
-nodes do its work. Ray's own retries are off, because they would repeat a batch from its start. A
-dead worker or node becomes `WorkerDied`, and `simulate_batch` resumes the runs from their
+For example, if an input file has different content on one node, the user gets one warning, and the
+other nodes take over that node's work.
+
+Ray's automatic retries are disabled, because they would repeat a batch from its start. If a worker
+or node dies, the executor raises `WorkerDied`, and `simulate_batch` resumes the runs from their
 checkpoints.
 
-Prefect's task runner for Ray is not used, because it costs more than a small run, and hides retries.
+Prefect's task runner for Ray is not used, because its overhead exceeds the duration of a small run,
+and because it hides retries.
 """
 
 from __future__ import annotations
@@ -64,7 +70,7 @@ from quorumlab.tasks.monitoring.utilisation import WorkerId
 LOG = logging.getLogger("quorumlab.experiment")
 DEMAND_SECONDS = 1.0
 MAX_DEMAND = 1_000
-"""Ray's autoscaler looks at no more pending tasks than this."""
+"""Ray's autoscaler considers at most this many pending tasks."""
 
 
 @contextmanager
@@ -74,12 +80,19 @@ def ray_executor(
     needs: Needs | None = None,
     warn: Callable[[str], None] = LOG.warning,
 ) -> Iterator[RayExecutor]:
-    """Start Ray, or connect to a cluster, while the block lasts.
+    """Start Ray or connect to a cluster, and yield an executor for the duration of the block.
 
-    If this process already uses Ray, as a notebook may, that instance is used and left running.
+    If this process is already connected to Ray, as a notebook may be, that instance is used and
+    left running.
+
+    Args:
+        config: The executor settings.
+        log: Where the workers write their logs.
+        needs: The resources and environment that the runs require.
+        warn: Called with warnings about the cluster's nodes.
 
     Raises:
-        UserError: the token of the cluster is missing.
+        UserError: the cluster's token is missing.
         ServiceUnavailable: Ray does not start, or there is no cluster.
     """
     if "ray" in sys.modules and sys.modules["ray"].is_initialized():
@@ -95,7 +108,7 @@ def ray_executor(
     handler = signal.getsignal(signal.SIGTERM)
     start_local(config)
     if handler is not None and threading.current_thread() is threading.main_thread():
-        signal.signal(signal.SIGTERM, handler)  # Ray has replaced it
+        signal.signal(signal.SIGTERM, handler)  # Ray has replaced the handler
     try:
         with messages_to(LOG):
             yield RayExecutor(config, log, needs=needs, warn=warn)
@@ -104,12 +117,12 @@ def ray_executor(
 
 
 def _resources(needs: Needs) -> dict[str, Any]:
-    """Return what a batch asks of Ray."""
+    """Return the resources that a batch requests from Ray."""
     return {"num_cpus": needs.cpus, "memory": (needs.memory_mb or 0) * MIB}
 
 
 class RayExecutor(WatchedExecutor):
-    """Executes batches through a link, or on the Ray that this process is connected to."""
+    """Executes batches through a `RayLink`, or on the Ray instance that this process uses."""
 
     def __init__(
         self,
@@ -121,7 +134,17 @@ class RayExecutor(WatchedExecutor):
         warn: Callable[[str], None] = LOG.warning,
         link: RayLink | None = None,
     ) -> None:
-        """Without `is_local`, workers check that they would simulate what was planned."""
+        """Create an executor for a Ray instance that is already running.
+
+        Args:
+            config: The executor settings.
+            log: Where the workers write their logs.
+            is_local: Whether all workers run on this machine. If False, each worker first checks
+                that its node has the same code and data as the driver.
+            needs: The resources and environment that the runs require.
+            warn: Called with warnings about the cluster's nodes.
+            link: The link to Ray. If None, this process calls Ray directly.
+        """
         self._ray = link or RayCalls()
         self._nodes = UsableNodes(self._ray.nodes, config.address, LOG.info if is_local else warn)
         self._config = config
@@ -133,14 +156,17 @@ class RayExecutor(WatchedExecutor):
         self._capacities: dict[tuple[int, int | None], Capacity] = {}
         self._warn = warn
         self._installs = False
-        """Whether a node has lacked a library. Installing takes minutes, so it is not done before."""
+        """Whether tasks install the model's requirements.
+
+        Installing takes minutes, so this is only enabled after a node has lacked a library.
+        """
         self._seen = set[WorkerId]()
         self._last_resources = _resources(self._needs)
         self._next_demand = time.monotonic() + DEMAND_SECONDS
 
     @property
     def max_in_flight(self) -> int:  # type: ignore[override]  # a cluster grows and shrinks
-        """One batch more than Ray has room for, so that no worker waits for the driver."""
+        """One batch more than Ray can execute at once, so that no worker waits for the driver."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
         n_runs = self._capacity(self._needs).runs_at_once(self._nodes())
@@ -149,8 +175,9 @@ class RayExecutor(WatchedExecutor):
         return max(1, n_runs) + 1
 
     def show_demand(self, count: Callable[[], int]) -> None:
-        """Let a cluster's autoscaler see the batches that wait, as far as they would be executed."""
-        if self._is_local or self._config.max_in_flight:  # then it sees all that may be in flight
+        """Report the waiting batches to a cluster's autoscaler, within `executor.num_cpus`."""
+        if self._is_local or self._config.max_in_flight:
+            # With `max_in_flight`, the autoscaler already sees all batches that may be in flight.
             return
         if time.monotonic() < self._next_demand:
             return
@@ -162,7 +189,7 @@ class RayExecutor(WatchedExecutor):
         self._ray.demand(min(n_batches, MAX_DEMAND), self._last_resources)
 
     def node_sizes(self) -> list[tuple[float, float]]:
-        """Return CPUs and MiB of each living node."""
+        """Return the CPUs and MiB of each live node."""
         return sizes_of(self._nodes())
 
     def _capacity(self, needs: Needs) -> Capacity:
@@ -170,7 +197,7 @@ class RayExecutor(WatchedExecutor):
         return self._capacities.setdefault((needs.cpus, needs.memory_mb), new)
 
     def _workers(self) -> str:
-        """Count the workers that have been given a batch."""
+        """Describe the number of workers that have received a batch."""
         workers = "1 Ray worker" if len(self._seen) == 1 else f"{len(self._seen)} Ray workers"
         n_nodes = len({worker.node for worker in self._seen})
         return f"{workers} on {n_nodes} nodes" if n_nodes > 1 else workers
@@ -179,7 +206,7 @@ class RayExecutor(WatchedExecutor):
         """Return the Ray resources in use.
 
         Raises:
-            OSError: Ray is gone.
+            OSError: Ray has stopped.
         """
         try:
             return self._ray.figures()
@@ -189,17 +216,24 @@ class RayExecutor(WatchedExecutor):
     def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the segments of the jobs as they are produced. Call `placed` when the worker starts."""
-        large = {s.run_key: each.parts for s, each in jobs if isinstance(each, LargeCheckpoint)}
-        if self._is_local or not large:
+        """Yield the segments of the jobs as they are produced.
+
+        `placed` is called with the worker's ID when the worker starts.
+        """
+        large_parts = {
+            spec.run_key: checkpoint.parts
+            for spec, checkpoint in jobs
+            if isinstance(checkpoint, LargeCheckpoint)
+        }
+        if self._is_local or not large_parts:
             yield from self._execute(jobs, placed)
             return
-        with self._ray.within(partial(relayed, large)) as parts:
+        with self._ray.within(partial(relayed, large_parts)) as parts:
             reachable = [
-                (spec, LargeCheckpoint.of(each, parts[spec.run_key]))
-                if isinstance(each, LargeCheckpoint)
-                else (spec, each)
-                for spec, each in jobs
+                (spec, LargeCheckpoint.of(checkpoint, parts[spec.run_key]))
+                if isinstance(checkpoint, LargeCheckpoint)
+                else (spec, checkpoint)
+                for spec, checkpoint in jobs
             ]
             yield from self._execute(reachable, placed)
 
@@ -239,14 +273,17 @@ class RayExecutor(WatchedExecutor):
             settings = {spec.run_key: spec.config for spec, _ in jobs}
             for items in answers:
                 for item in items:
-                    self._expect_same_inputs(settings[item.run_key], item, worker)
+                    self._check_same_inputs(settings[item.run_key], item, worker)
                     yield item if self._is_local else self._with_remote_stack(item)
         return None
 
     def _answers(
         self, work: Callable[[], Iterator[Any]], options: dict[str, Any]
     ) -> Generator[Any, None, None]:
-        """Yield what the work yields in a task. Until it starts, check that some node is large enough."""
+        """Run `work` as a Ray task, and yield its items.
+
+        Until the task starts, keep checking that some node is large enough for it.
+        """
         has_room = self._is_local
         capacity = self._capacity(Needs(options["num_cpus"], options["memory"] // MIB or None))
         try:
@@ -264,23 +301,29 @@ class RayExecutor(WatchedExecutor):
             raise
 
     def _with_remote_stack(self, item: Item) -> Item:
-        """Let the process that is connected to Ray fetch the stack that a node's heartbeat offers."""
+        """Make a remote heartbeat fetch its stack through the process that is connected to Ray."""
         if not isinstance(item, Heartbeat):
             return item
         return replace(
             item, look=item.look._replace(stack=partial(self._ray.call, item.look.stack))
         )
 
-    def _expect_same_inputs(self, settings: Any, item: Item, worker: WorkerId) -> None:
-        """Refuse a result from files that nobody knew of before the run, and that differ here."""
+    def _check_same_inputs(self, settings: Any, item: Item, worker: WorkerId) -> None:
+        """Reject a result if the run has read input files that differ on the driver's host.
+
+        This covers the input files that were not known before the run.
+        """
         if not (self._needs.other_inputs and isinstance(item, Segment) and item.details):
             return
         if names := self._needs.other_inputs(settings, item.details):
-            reason = f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"
+            reason = (
+                f"it has different content in {listed(names)} "
+                "(if that is not an input file, add it to ignore=[...])"
+            )
             self._nodes.refuse(worker.node, reason)
             raise WorkerDied(reason=f"its node {worker.node} is refused")
 
     def close(self) -> None:
-        """Cancel all jobs and end the workers that execute them."""
+        """Cancel all jobs, and kill the workers that execute them."""
         self._is_closed = True
         self._ray.close()

@@ -1,20 +1,23 @@
-"""Use a Ray that outlives this command through a child process, `ray_link_process`.
+"""Connect through a child process, `ray_link_process`, to a Ray that outlives this command.
 
-Ray ends a connected process when its head or node dies, and reads its token only once. With a child
-in between, a command can say what has happened, and a notebook survives and can use another Ray
-afterwards.
+Ray terminates a connected process when the head or the process's node dies, and it reads its token
+only once per process. With a child process in between, a command can report what has happened, and
+a notebook survives and can connect to another Ray instance afterwards.
 
     driver: RayLink  <- Unix socket ->  child: RayCalls  <- Ray ->  workers
 
-1. `RayLink` starts the child, with the variables that this Ray needs, such as its token.
-2. `connect` has the child import Ray and join it.
-3. Each call opens a connection of its own to the child, so the threads of the batches do not wait
-   for each other. Work and results pass through as bytes, and the child imports no model.
-4. When the driver hangs up or is killed, the child exits, and Ray ends its tasks.
+1. `RayLink` starts the child with the environment variables that this Ray instance needs, such as
+   its token.
+2. `connect` makes the child import Ray and connect to it.
+3. Each call opens a separate connection to the child, so the batches' threads do not wait for each
+   other. Work and results pass through as bytes, and the child imports no model.
+4. When the driver closes the link or is killed, the child exits, and Ray cancels its tasks.
 
-For example, if the cluster's head stops during a sweep, Ray ends the child. The driver's next call
-raises `ServiceLost`, and the experiment can be resumed later. The driver itself
-is not connected, so it must not call Ray. `call` and `within` have the child do that.
+For example, if the cluster's head stops during a sweep, Ray terminates the child. The driver's next
+call raises `ServiceLost`, and the experiment can be resumed later.
+
+The driver itself is not connected, so it must not call Ray. Use `call` and `within` to run such
+code in the child.
 """
 
 from __future__ import annotations
@@ -44,21 +47,26 @@ DEFAULTS = {
 }
 GONE = "its head, or its node on this machine, has stopped"
 OPEN_FILES = 4_096
-"""Each batch in flight has a socket."""
+"""The limit on open files is raised to this number, because each batch in flight has a socket."""
 LOG = logging.getLogger("quorumlab.experiment")
 
 
 class RayLink:
-    """Has the methods of `RayCalls`. They raise `ServiceLost` once the child has ended."""
+    """A proxy with the methods of `RayCalls`. They raise `ServiceLost` after the child exits."""
 
     def __init__(self, environment: Mapping[str, str], name: str) -> None:
-        """Start the child with the variables that Ray needs, and a name for its job. It ends with this process."""
-        allowed, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-        if 0 <= allowed < OPEN_FILES:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, most), most))
+        """Start the child process, which exits together with this process.
+
+        Args:
+            environment: The child's environment variables, including those that Ray needs.
+            name: The name of the job in Ray's dashboard.
+        """
+        soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+        if 0 <= soft_limit < OPEN_FILES:
+            resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, hard_limit), hard_limit))
         self._folder = TemporaryFolder(Path(folder_for_sockets()))
         self.offer = self._folder.path / OFFER
-        """The socket at which workers get this command's environment."""
+        """The path of the socket from which workers read this command's environment."""
         self._child = ChildProcess(
             PROGRAM,
             str(self._folder.path),
@@ -70,16 +78,23 @@ class RayLink:
     def connect(
         self, address: str, runtime_env: Options, nice: int = 0, trial_seconds: float | None = None
     ) -> None:
-        """Join a Ray. With `trial_seconds`, also start a worker, and allow that long for each.
+        """Connect the child process to a Ray instance.
+
+        Args:
+            address: The address of Ray's head.
+            runtime_env: Ray's runtime environment for the workers.
+            nice: The amount by which the workers on this machine raise their nice value.
+            trial_seconds: If given, also start a worker as a test. Connecting and starting the
+                worker may each take this long.
 
         Raises:
-            OSError: that has failed.
+            OSError: the connection or the test has failed.
         """
         variables = os.environ | WORKER_ENVIRONMENT
         self._child.connection.send(
             (address, runtime_env, variables, nice, trial_seconds is not None)
         )
-        self._await_step(None)  # slow imports say nothing about Ray
+        self._await_step(None)  # no timeout: a slow import does not mean that Ray is broken
         self._await_step(trial_seconds)
         if trial_seconds is not None:
             self._await_step(trial_seconds)
@@ -95,41 +110,44 @@ class RayLink:
             raise ConnectionError(failure)
 
     def nodes(self) -> list[dict[str, Any]]:
-        """Return the nodes, dead ones included."""
+        """Return the cluster's nodes, including dead nodes."""
         with self._calling("nodes") as call:
-            return list(_answer(call))
+            return list(_receive_reply(call))
 
     def figures(self) -> dict[str, float]:
         """Return the resources in use."""
         with self._calling("figures") as call:
-            return dict(_answer(call))
+            return dict(_receive_reply(call))
 
     def demand(self, n_tasks: int, options: Options) -> None:
-        """Keep so many empty tasks pending."""
+        """Keep `n_tasks` empty tasks pending. See `RayCalls.demand`."""
         with self._calling("demand", n_tasks, options) as call:
-            _answer(call)
+            _receive_reply(call)
 
     def call(self, function: Callable[[], Result]) -> Result:
-        """Return the result of a function that uses Ray, which the child calls."""
+        """Call a function that uses Ray in the child process, and return its result."""
         with self._calling("call", function) as call:
-            result: Result = _answer(call)
+            result: Result = _receive_reply(call)
             return result
 
     @contextmanager
     def within(self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
-        """Have the child stay in a context that uses Ray while the block lasts, and yield its value."""
+        """Enter a context manager that uses Ray in the child process, and yield its value.
+
+        The child stays in the context for the duration of the block.
+        """
         with self._calling("within", manager) as call:
-            yield _answer(call)
+            yield _receive_reply(call)
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
-        """Yield what a task yields."""
+        """Run a task, and yield its items. See `RayCalls.stream`."""
         with self._calling("stream", work, options) as call:
-            del work  # its checkpoints may be large
-            while _answer(call):
+            del work  # the checkpoints in it may be large
+            while _receive_reply(call):
                 yield call.recv_bytes()
 
     def close(self) -> None:
-        """End the child. Ray then ends its tasks and their workers."""
+        """Stop the child process. Ray then cancels its tasks and stops their workers."""
         self._child.hang_up()
         self._child.wait(LEAVE_SECONDS)
         self._child.close()
@@ -147,7 +165,7 @@ class RayLink:
             raise ServiceLost(reason=GONE) from error
 
 
-def _answer(call: Connection) -> Any:
+def _receive_reply(call: Connection) -> Any:
     if isinstance(answer := call.recv(), Exception):
         raise answer
     return answer

@@ -1,7 +1,7 @@
-"""The child of a `RayLink`: the process that is connected to Ray, and serves `RayCalls` to its command.
+"""The child process of a `RayLink`, which connects to Ray and serves `RayCalls` to the driver.
 
-Each call has its own connection to a socket in a private folder. The process exits when the command
-hangs up. Keep the imports few, because the command waits for them.
+Each call uses a separate connection to a socket in a private folder. The process exits when the
+driver closes the link. Keep the imports few, because the driver waits for them.
 """
 
 from __future__ import annotations
@@ -31,40 +31,44 @@ LEAVE_SECONDS = 1.0
 
 
 def main() -> None:
-    """Import Ray, join it, try a worker, and answer calls. After each step, send None or its failure."""
-    command, (private, name) = from_parent()
-    folder = Path(private)
+    """Import Ray, connect to it, test a worker if requested, and then serve calls.
+
+    After each setup step, send None to the driver, or an error message if the step has failed.
+    """
+    driver, (folder_path, name) = from_parent()
+    folder = Path(folder_path)
     try:
-        address, runtime_env, variables, nice, wants_trial = command.recv()
-    except EOFError:  # the command has given up
+        address, runtime_env, variables, nice, wants_trial = driver.recv()
+    except EOFError:  # the driver has given up
         shutil.rmtree(folder)
         return
     offer(folder / OFFER, variables, nice)
-    threading.Thread(target=_end_with, args=(command, folder), daemon=True).start()
+    threading.Thread(target=_exit_with_driver, args=(driver, folder), daemon=True).start()
     listener = Listener(str(folder / CALLS), backlog=socket.SOMAXCONN)
     try:
         import_module("ray")
-        command.send(None)
-        _join(address, name, runtime_env)
+        driver.send(None)
+        _connect(address, name, runtime_env)
         if wants_trial:
-            command.send(None)
+            driver.send(None)
             _try_worker()
     except Exception as error:  # noqa: BLE001 - Ray also raises plain `Exception`
         traceback.print_exc()
-        command.send(shortened(" ".join(str(error).split()).rstrip(".") or repr(error), 300))
+        driver.send(shortened(" ".join(str(error).split()).rstrip(".") or repr(error), 300))
         return
     calls = RayCalls()
-    command.send(None)
+    driver.send(None)
     while True:
         threading.Thread(target=_serve, args=(calls, listener.accept()), daemon=True).start()
 
 
-def _join(address: str, name: str, runtime_env: dict[str, Any]) -> None:
+def _connect(address: str, name: str, runtime_env: dict[str, Any]) -> None:
     import ray
 
     if token := os.environ.get("RAY_AUTH_TOKEN_PATH"):
         os.environ["RAY_AUTH_TOKEN_PATH"] = str(Path(token).absolute())
-    # Ray puts the current folder first on the workers' search path, where a file could hide a library.
+    # Ray puts the current folder first on the workers' import path, where a user's file could
+    # shadow a library.
     os.chdir("/")
     ray.init(
         address,
@@ -76,7 +80,7 @@ def _join(address: str, name: str, runtime_env: dict[str, Any]) -> None:
 
 
 def _try_worker() -> None:
-    """Start a worker, which then stays for the first batch."""
+    """Start a worker as a test. The worker is then reused for the first batch."""
     import ray
 
     def start_worker() -> None:
@@ -87,15 +91,18 @@ def _try_worker() -> None:
 
 
 def _serve(calls: RayCalls, call: Connection) -> None:
-    """Send a method's result or error. Each part of a stream follows a True, and False ends it."""
-    with call, suppress(EOFError, ConnectionError):  # the command needs no more of it
+    """Call the requested method, and send back its result or exception.
+
+    For a stream, True is sent before each part, and False after the last part.
+    """
+    with call, suppress(EOFError, ConnectionError):  # the driver has closed the connection
         method, *arguments = call.recv()
         try:
             answer = getattr(calls, method)(*arguments)
             if method == "within":
                 with answer as value:
                     call.send(value)
-                    call.poll(None)  # until the command closes the connection
+                    call.poll(None)  # wait until the driver closes the connection
                 return
             if method == "stream":
                 with closing(answer):
@@ -103,19 +110,19 @@ def _serve(calls: RayCalls, call: Connection) -> None:
                         call.send(obj=True)
                         call.send_bytes(part)
                 answer = False
-        except Exception as error:  # noqa: BLE001 - the command raises it
+        except Exception as error:  # noqa: BLE001 - the driver raises it
             cause = getattr(error, "cause", error)
             is_ours = type(error).__module__ == QuorumlabError.__module__
             answer = error if is_ours else RuntimeError(f"in Ray: {cause!r}\n{error}")
         call.send(answer)
 
 
-def _end_with(command: Connection, folder: Path) -> None:
-    command.poll(None)
+def _exit_with_driver(driver: Connection, folder: Path) -> None:
+    driver.poll(None)
     shutil.rmtree(folder, ignore_errors=True)
-    threading.Timer(LEAVE_SECONDS, os._exit, [0]).start()  # a dead Ray does not answer
+    threading.Timer(LEAVE_SECONDS, os._exit, [0]).start()  # `shutdown` hangs if Ray is dead
     if shutdown := getattr(sys.modules.get("ray"), "shutdown", None):
-        shutdown()  # or the dashboard shows the last tasks as failed
+        shutdown()  # otherwise the dashboard shows the last tasks as failed
     os._exit(0)
 
 

@@ -1,14 +1,15 @@
-"""Bring the large checkpoints from which runs resume to a node that cannot see the workspace.
+"""Send large checkpoints to a node that has no access to the workspace, so that runs can resume.
 
-Such a checkpoint may not fit into Ray's object store, so it cannot travel with the task (see
-`runs/large_states.py`). A task cannot call the driver either. So the two meet at a small actor, the
-*relay*:
+A large checkpoint may not fit into Ray's object store, so it cannot be sent with the task (see
+`sim_core/runs/large_states.py`). A task cannot call the driver either. The two therefore
+communicate through a small actor, the *relay*:
 
-1. The task gets a stand-in for the parts of each checkpoint, which has the relay's name.
-2. When a run begins, the task starts the relay on its own node, and tells it the run's key.
-3. A thread on the driver's host finds the relay by its name, and puts that run's parts into it. The
-   relay holds `PARTS_AHEAD` of them, so a checkpoint of 1 GiB needs only a few MiB on the way.
-4. After the last part, the thread says whether the file still had the hash that was signed.
+1. The task gets a proxy for the parts of each checkpoint. The proxy holds the relay's name.
+2. When a run begins, the task starts the relay on the task's node, and sends it the run key.
+3. A thread on the driver's host finds the relay by name, and sends it the parts of that run's
+   checkpoint. The relay buffers `PARTS_AHEAD` parts, so transferring a checkpoint of 1 GiB needs
+   only a few MiB of memory.
+4. After the last part, the thread reports whether the file still had the hash that was signed.
 """
 
 from __future__ import annotations
@@ -30,12 +31,16 @@ PARTS_AHEAD = 4
 POLL_SECONDS = 0.5
 END = b""
 Message = tuple[str, bytes | None]
-"""A run's key with a part, with `END` after the last, or with None if its file has changed."""
+"""A run key, and either a part, `END` after the last part, or None if the file has changed."""
 
 
 @contextmanager
 def relayed(large: Mapping[str, Parts]) -> Iterator[dict[str, Parts]]:
-    """Yield the parts of each run's checkpoint in a form that any node can read while the block lasts."""
+    """Yield proxies for the checkpoint parts, which any node can read during the block.
+
+    Args:
+        large: The parts of each large checkpoint, by run key.
+    """
     receiver = _Receiver(f"checkpoints-{secrets.token_hex(8)}", set(large))
     ended = threading.Event()
     sender = threading.Thread(target=_send, args=(receiver.name, large, ended), daemon=True)
@@ -48,7 +53,7 @@ def relayed(large: Mapping[str, Parts]) -> Iterator[dict[str, Parts]]:
 
 
 class _Relay:
-    """The actor."""
+    """The Ray actor that passes requests to the driver's host, and parts to the worker."""
 
     def __init__(self) -> None:
         self._wanted = queue.Queue[str]()
@@ -69,7 +74,7 @@ class _Relay:
 
 @dataclass
 class _Receiver:
-    """The worker's end, which the jobs of a batch share."""
+    """The worker's side of the relay, which the jobs of a batch share."""
 
     name: str
     unread: set[str]
@@ -80,17 +85,19 @@ class _Receiver:
         from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
         if self.relay is None:
-            here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), False)
-            kind: Any = ray.remote(_Relay)
-            self.relay = kind.options(
-                name=self.name, num_cpus=0, max_concurrency=2, scheduling_strategy=here
+            same_node = NodeAffinitySchedulingStrategy(
+                ray.get_runtime_context().get_node_id(), False
+            )
+            actor_class: Any = ray.remote(_Relay)
+            self.relay = actor_class.options(
+                name=self.name, num_cpus=0, max_concurrency=2, scheduling_strategy=same_node
             ).remote()
         ray.get(self.relay.want.remote(run_key))
         while (message := ray.get(self.relay.get.remote())) != (run_key, END):
             if message == (run_key, None):
                 path = f"of run {run_key[:12]}"
                 raise CheckpointMismatch(path=path, expected="the signed file", found="a change")
-            if message[0] == run_key:  # and not the rest of a run that has given up
+            if message[0] == run_key:  # skip leftover parts of a run that has stopped reading
                 yield message[1]
         self.unread.discard(run_key)
         if not self.unread:
@@ -107,14 +114,14 @@ class _RelayedParts:
 
 
 def _send(name: str, large: Mapping[str, Parts], ended: threading.Event) -> None:
-    """Send what the worker wants, until the relay or the batch has ended."""
+    """Send the checkpoints that the worker requests, until the relay or the batch has ended."""
     import ray
 
     relay: Any = None
     while relay is None:
         if ended.wait(POLL_SECONDS):
             return
-        with suppress(ValueError, ray.exceptions.RayError):  # the worker has not started it yet
+        with suppress(ValueError, ray.exceptions.RayError):  # the relay has not started yet
             relay = ray.get_actor(name)
 
     def result(call: Any) -> Any:
@@ -126,18 +133,19 @@ def _send(name: str, large: Mapping[str, Parts], ended: threading.Event) -> None
     try:
         while True:
             run_key = result(relay.wanted.remote())
-            for part in _ended(large[run_key]):
+            for part in _with_end_marker(large[run_key]):
                 result(relay.put.remote((run_key, part)))
-    except ray.exceptions.RayError as error:  # a worker that still waits gets an error of its own
+    except ray.exceptions.RayError as error:  # a waiting worker gets a separate error
         LOG.debug("the relay of checkpoints has ended: %s", type(error).__name__)
     finally:
         ray.kill(relay)
 
 
-def _ended(parts: Parts) -> Iterator[bytes | None]:
-    """Yield parts, and then whether they were the signed ones."""
+def _with_end_marker(parts: Parts) -> Iterator[bytes | None]:
+    """Yield the parts, then `END` if they match the signature, or None if they do not."""
     try:
-        yield from filter(None, parts)  # an empty one, of a file that was cut, is not the end
+        # A truncated file gives an empty part, which must not be mistaken for `END`.
+        yield from filter(None, parts)
     except CheckpointMismatch as error:
         LOG.warning("%s", error)
         yield None

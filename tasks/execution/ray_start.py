@@ -1,4 +1,4 @@
-"""Start a Ray on this machine, or connect to one, with a token."""
+"""Start Ray on this machine, or connect to a running instance, with token authentication."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from quorumlab.tasks.execution.ray_worker import PACKED
 from quorumlab.tasks.execution.shared_ray import ON_LOOPBACK, SPARE_WATCHER, SharedRay
 
 LOCAL_SETTINGS = ON_LOOPBACK | {
-    # Workers import this before Ray puts the current folder on their search path.
+    # Workers import this module before Ray puts the current folder on their import path.
     "RAY_preload_python_modules": "quorumlab.tasks.execution.ray_worker",
 }
 PACKAGE = Path(__file__).parents[2]
@@ -32,13 +32,16 @@ PACKAGE = Path(__file__).parents[2]
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
 CONNECT_SECONDS = 10.0
 SHARED_SECONDS = 30.0
-"""Time for the Ray of `up` to answer, and again to start a worker, on a busy machine too."""
+"""Timeout for the Ray of `up` to respond, and separately for it to start a worker.
+
+It is long enough for a busy machine.
+"""
 
 
 def invent_token() -> None:
     """Create a token, so that only this process and its children can use Ray.
 
-    Call this before Ray is imported, which reads these variables once.
+    Call this before Ray is imported, because Ray reads these environment variables only once.
     """
     if "RAY_AUTH_MODE" not in os.environ:
         os.environ["RAY_AUTH_MODE"] = "token"
@@ -69,15 +72,16 @@ def n_cpus(config: ExecutorConfig) -> int:
 
 
 def start_local(config: ExecutorConfig) -> None:
-    """Start a Ray that belongs to this process.
+    """Start a private Ray instance that exits with this process.
 
     Raises:
-        ExecutorStartError: it does not start.
+        ExecutorStartError: Ray does not start.
     """
     invent_token()
     settings = WORKER_ENVIRONMENT | LOCAL_SETTINGS | {"RAY_TMPDIR": folder_for_sockets()}
     inherited = {k: v for k, v in settings.items() if k not in os.environ}
-    os.environ.update(inherited)  # in a runtime environment it would cost workers a second each
+    # Passing these in a runtime environment would delay each worker by a second.
+    os.environ.update(inherited)
     try:
         start_head(
             num_cpus=n_cpus(config),
@@ -93,11 +97,18 @@ def start_local(config: ExecutorConfig) -> None:
 
 @contextmanager
 def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayLink]:
-    """Connect to a cluster, to which this machine belongs, and have it fetch our code and the model.
+    """Connect to a cluster, and upload quorumlab's code and the model to it.
+
+    This machine must be a node of the cluster.
+
+    Args:
+        address: The address of the cluster's head, or "auto".
+        needs: The runs' requirements. `needs.pack` provides the model's files.
+        name: The name of the job in Ray's dashboard.
 
     Raises:
         UserError: the token is missing.
-        RayUnreachable: there is no such cluster.
+        RayUnreachable: there is no cluster at the address.
     """
     place = os.environ.get("RAY_ADDRESS", address) if address == "auto" else address
     if "://" in place:
@@ -112,7 +123,7 @@ def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayL
                 needs.pack(packed)
             code = {"py_modules": [str(PACKAGE), str(packed)], "excludes": NOT_SHIPPED}
             try:
-                _expect_listener(place)
+                _check_port_is_open(place)
                 link.connect(
                     address, code | for_a_cluster(link.offer, WORKER_ENVIRONMENT | SPARE_WATCHER)
                 )
@@ -123,16 +134,21 @@ def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayL
 
 @contextmanager
 def link_to_shared(shared: SharedRay, name: str, nice: int = 0) -> Iterator[RayLink]:
-    """Connect to the Ray of `up`, and see that it starts a worker in this command's Python.
+    """Connect to the Ray of `up`, and check that it can start a worker in this command's Python.
+
+    Args:
+        shared: The workspace's Ray instance.
+        name: The name of the job in Ray's dashboard.
+        nice: The amount by which the workers raise their nice value.
 
     Raises:
-        ExecutorStartError: it does not. The cause says why.
+        ExecutorStartError: the connection or the check has failed. `__cause__` gives the reason.
     """
     with ExitStack() as stack:
         try:
             if not shared.address:
                 raise ConnectionError(shared.trouble)
-            _expect_listener(shared.address)
+            _check_port_is_open(shared.address)
             link = stack.enter_context(closing(RayLink(shared.environment(), name)))
             link.connect(
                 shared.address, for_this_machine(link.offer), nice, trial_seconds=SHARED_SECONDS
@@ -142,7 +158,7 @@ def link_to_shared(shared: SharedRay, name: str, nice: int = 0) -> Iterator[RayL
         yield link
 
 
-def _expect_listener(place: str) -> None:
-    if ":" in place:  # Ray itself tries for minutes
+def _check_port_is_open(place: str) -> None:
+    if ":" in place:  # fail fast, because Ray itself would retry for minutes
         host, _, port = place.rpartition(":")
         socket.create_connection((host.strip("[]"), int(port)), CONNECT_SECONDS).close()

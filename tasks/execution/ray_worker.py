@@ -1,8 +1,9 @@
 """The part of the Ray executor that runs in its workers.
 
-A node of a cluster may have other libraries or data than the driver's host, and its results would
-then be stored under keys that do not describe them. So the worker computes the run keys again, and
-loads the model, before it simulates. If that shows a difference, its only answer is an `UnfitNode`.
+A cluster node may have different libraries or data than the driver's host. Its results would then
+be stored under run keys that do not describe them. Before simulating, the worker therefore computes
+the run keys again and loads the model. If this reveals a difference, the worker yields only an
+`UnfitNode`.
 
 Ray is imported late, because it reads its authentication settings on import.
 """
@@ -36,11 +37,11 @@ from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 GATHERING_SECONDS = 0.5
 STACK_SECONDS = 25.0
 PACKED = "quorumlab_model_files"
-"""Name of the folder that travels with `Needs.pack`, among the modules of the runtime environment."""
+"""Name of the folder that `Needs.pack` fills. It is uploaded in Ray's runtime environment."""
 
 
 class UnfitNode(NamedTuple):
-    """A node's only answer if it cannot load the model as the driver has it."""
+    """A worker's only reply if its node cannot load the same model as the driver."""
 
     node: str
     reason: str
@@ -48,7 +49,7 @@ class UnfitNode(NamedTuple):
 
 
 class RayObject:
-    """An object in a Ray actor."""
+    """A proxy for an object that lives in a Ray actor."""
 
     def __init__(self, kind: type[Any], *arguments: Any) -> None:
         import ray
@@ -70,48 +71,59 @@ def simulate_on_node(
     is_installed: bool = False,
     variables: Mapping[str, str] | None = None,
 ) -> Iterator[WorkerId | UnfitNode | list[Item]]:
-    """Yield this worker's id, then lists of segments. Each object costs Ray milliseconds.
+    """Yield this worker's ID, and then the results of the jobs in lists.
 
-    Further partitions of a network live in actors that end with the run. `planned_by` has the driver's
-    versions, or is None for a local Ray instance. With `is_installed`, Ray has installed the requirements.
+    Results are grouped into lists because Ray takes milliseconds for each object. If a network is
+    split into partitions, the additional partitions live in actors that exit when the run ends.
+
+    Args:
+        jobs: The runs, each with the checkpoint from which it starts, if any.
+        planned_by: The driver's versions, from `program`. None on a local Ray instance, where the
+            node is not checked.
+        log: Where the worker writes its log.
+        is_installed: Whether Ray has installed the model's requirements.
+        variables: Environment variables to set in the worker.
     """
-    sys.path.sort(key=str(Path.cwd()).__eq__)  # not first, where any file could hide a library
+    # Move the current folder to the end, so that its files cannot shadow a library.
+    sys.path.sort(key=str(Path.cwd()).__eq__)
     os.environ.update(variables or {})  # a Ray worker serves only one command
-    me = here()
+    worker = here()
     if planned_by is not None:
         import ray
 
         node = ray.get_runtime_context().get_node_id()[:8]
-        me = WorkerId(f"{me.node}/{node}", me.pid)
+        worker = WorkerId(f"{worker.node}/{node}", worker.pid)
         try:
-            expect_the_same(jobs, planned_by, me)
+            expect_the_same(jobs, planned_by, worker)
             jobs = _for_this_node(jobs, is_installed=is_installed)
         except (RayNodeDiffers, UserError, ModelFailed) as error:
             reason = error.reason if isinstance(error, RayNodeDiffers) else str(error)
-            yield UnfitNode(me.node, reason, isinstance(error, ModelFailed))
+            yield UnfitNode(worker.node, reason, isinstance(error, ModelFailed))
             return
-    yield me
+    yield worker
     with open_log(log, is_worker=True):
         items = simulate_with_heartbeats(jobs, watch_of(jobs), RayObject)
-        yield from gathered(map(_from_afar, items) if planned_by else items, GATHERING_SECONDS)
+        yield from gathered(
+            map(_with_remote_stack, items) if planned_by else items, GATHERING_SECONDS
+        )
 
 
-def _from_afar(item: Item) -> Item:
-    """Let a driver on another machine ask for the stack that a heartbeat offers."""
+def _with_remote_stack(item: Item) -> Item:
+    """Make the stack in a heartbeat retrievable by a driver on another machine."""
     if not isinstance(item, Heartbeat):
         return item
     import ray
 
-    stack = partial(_stack_on, ray.get_runtime_context().get_node_id(), item.look.stack)
+    stack = partial(_fetch_stack, ray.get_runtime_context().get_node_id(), item.look.stack)
     return replace(item, look=item.look._replace(stack=stack))
 
 
-def _stack_on(node: str, stack: Callable[[], str]) -> str:
+def _fetch_stack(node: str, stack: Callable[[], str]) -> str:
     import ray
     from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-    there: Any = NodeAffinitySchedulingStrategy(node, soft=False)
-    task: Any = ray.remote(num_cpus=0, max_retries=0, scheduling_strategy=there)(_call)
+    on_node: Any = NodeAffinitySchedulingStrategy(node, soft=False)
+    task: Any = ray.remote(num_cpus=0, max_retries=0, scheduling_strategy=on_node)(_call)
     try:
         return str(ray.get(task.remote(stack), timeout=STACK_SECONDS))
     except ray.exceptions.RayError as error:
@@ -134,7 +146,14 @@ def _for_this_node(jobs: Sequence[Job], *, is_installed: bool) -> list[Job]:
 
 
 def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
-    """Check that runs have the same keys here: code, libraries, configuration, content of data files.
+    """Check that the runs have the same keys on this node as on the driver.
+
+    The keys cover code, libraries, configuration and the content of data files.
+
+    Args:
+        jobs: The runs to check.
+        planned_by: The driver's versions, from `program`, for the error message.
+        me: This worker's ID.
 
     Raises:
         ServiceUnavailable: a key differs, or a data file cannot be read.
@@ -145,9 +164,9 @@ def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
         except UserError as error:
             raise RayNodeDiffers(node=me.node, reason=error) from error
         if not is_same:
-            found = program(spec.config)
-            reason = f"it has {found}, and the command {planned_by}"
-            if found == planned_by:
+            node_versions = program(spec.config)
+            reason = f"it has {node_versions}, but the command has {planned_by}"
+            if node_versions == planned_by:
                 reason = "a data file has different content there"
             raise RayNodeDiffers(node=me.node, reason=reason)
 
@@ -159,26 +178,26 @@ def program(config: ModelSettings) -> str:
 
 
 def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
-    """Group the items that arrive within `seconds` into lists, of a few MiB of files at most.
+    """Group the items that arrive within `seconds` into lists with at most a few MiB of files.
 
     >>> list(gathered("abc", seconds=60)), list(gathered("abc", seconds=0))
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])
     """
-    some: list[Item] = []
-    until = time.monotonic() + seconds
+    group: list[Item] = []
+    deadline = time.monotonic() + seconds
     n_bytes = 0
     for item in items:
-        some.append(item)
+        group.append(item)
         if isinstance(item, FilePart):
             n_bytes += len(item.content)
         elif isinstance(item, Segment):
             n_bytes += sum(map(len, item.files.values()))
         elif isinstance(item, RunError):
             n_bytes += sum(map(len, item.evidence.files.values()))
-        if n_bytes >= PART_BYTES or isinstance(item, Heartbeat) or time.monotonic() >= until:
-            yield some
-            some = []
-            until = time.monotonic() + seconds
+        if n_bytes >= PART_BYTES or isinstance(item, Heartbeat) or time.monotonic() >= deadline:
+            yield group
+            group = []
+            deadline = time.monotonic() + seconds
             n_bytes = 0
-    if some:
-        yield some
+    if group:
+        yield group

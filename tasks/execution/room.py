@@ -1,7 +1,8 @@
-"""Decide which kind of run gets free CPUs and memory, if the points of an experiment differ in them.
+"""Decide which kind of run gets free CPUs and memory, if points have different requirements.
 
-The largest runs that fit go first, and smaller ones fill the gaps. So a large run takes over the room
-of the one before it. No room is held empty for it, which a stuck run could make last for ever.
+The largest runs that fit go first, and smaller runs fill the gaps. A large run therefore takes over
+the resources of the previous large run. Resources are never reserved for a large run, because a
+hung run could leave them idle indefinitely.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.system.machine.operating_system import usable_memory_mb, usable_processors
 
 Size = tuple[float, float]
-"""CPUs and MiB."""
+"""A number of CPUs, and memory in MiB."""
 
 
 class Room:
@@ -26,29 +27,42 @@ class Room:
         config: ExecutorConfig,
         node_sizes: Callable[[], Sequence[Size] | None],
     ) -> None:
-        """`node_sizes` returns None if the executor has only this machine."""
-        self._least = _size(RunKind(needs.cpus, needs.memory_mb))
+        """Describe the available resources.
+
+        Args:
+            needs: The requirements of the smallest runs.
+            config: The executor settings.
+            node_sizes: Returns the size of each node, or None if only this machine is used.
+        """
+        self._smallest_size = _size(RunKind(needs.cpus, needs.memory_mb))
         self._node_sizes = node_sizes if config.uses_other_machines else lambda: None
         self._machine = config.num_cpus or usable_processors(), usable_memory_mb()
         self._max_cpus = config.num_cpus or math.inf
 
     def next_kind(self, waiting: Sequence[RunKind], running: Collection[RunKind]) -> RunKind | None:
-        """Return the kind of the next batch, or None while none fits. Of equal ones, it is the first.
+        """Return the kind of run for the next batch, or None if no waiting kind fits now.
 
-        A run that is too large for this machine is tried alone. One that is too large for every node
-        goes to the executor, which waits for a larger node or gives up.
+        Among kinds of equal size, the first is chosen. A run that is too large for this machine is
+        tried alone. A run that is too large for every node is passed to the executor, which waits
+        for a larger node or raises an error.
+
+        Args:
+            waiting: The kinds of the waiting runs, in order of priority.
+            running: The kind of each batch in flight.
         """
-        if all(_size(kind) == self._least for kind in (*waiting, *running)):
-            return waiting[0]  # the executor has as many workers as such runs fit
+        if all(_size(kind) == self._smallest_size for kind in (*waiting, *running)):
+            return waiting[0]  # the executor has exactly as many workers as runs of this size fit
         if (nodes := self._node_sizes()) is None:
             nodes = [self._machine]
             if not all(_fits(kind, nodes) for kind in running):
                 return None
         placed = [kind for kind in running if _fits(kind, nodes)]
-        free = _left(nodes, placed)
+        free = _free_resources(nodes, placed)
         cpus_left = self._max_cpus - sum(kind.cpus for kind in placed)
         fitting = [kind for kind in waiting if kind.cpus <= cpus_left and _fits(kind, free)]
-        return max(fitting if running else waiting, key=lambda k: _share(k, nodes), default=None)
+        return max(
+            fitting if running else waiting, key=lambda k: _share_of_node(k, nodes), default=None
+        )
 
 
 def _size(kind: RunKind) -> Size:
@@ -60,14 +74,20 @@ def _fits(kind: RunKind, nodes: Iterable[Size]) -> bool:
     return any(cpus <= node[0] and memory_mb <= node[1] for node in nodes)
 
 
-def _share(kind: RunKind, nodes: Iterable[Size]) -> float:
-    """Return the part of the best node that a run takes, in CPUs or in memory."""
+def _share_of_node(kind: RunKind, nodes: Iterable[Size]) -> float:
+    """Return the fraction of the roomiest node's CPUs or memory that a run takes.
+
+    The larger of the two fractions counts.
+    """
     cpus, memory_mb = _size(kind)
     return min((max(cpus / node[0], memory_mb / max(1, node[1])) for node in nodes), default=cpus)
 
 
-def _left(nodes: Sequence[Size], running: Iterable[RunKind]) -> list[Size]:
-    """Return what is free if the runs are packed, largest first. On a cluster, Ray has the last word."""
+def _free_resources(nodes: Sequence[Size], running: Iterable[RunKind]) -> list[Size]:
+    """Return the resources that remain on each node after placing the runs, largest run first.
+
+    On a cluster this is only an estimate, because Ray decides the actual placement.
+    """
     free = sorted(nodes)
     for kind in sorted(running, key=_size, reverse=True):
         cpus, memory_mb = _size(kind)

@@ -1,15 +1,16 @@
-"""The one loop of every study: execute a round, check its runs, and ask the method for the next.
+"""The main loop of every study: execute a round, check its runs, and ask the method for the next.
 
-A sweep has one round. A search, a calibration or a stopping rule has many, and its `Method` chooses
-each from the results so far. `rounds` yields a plan, the stage `simulate` executes it, and then:
+A sweep has one round. A search, a calibration or a stopping rule has many rounds, and its `Method`
+chooses each round from the results so far. `rounds` yields a plan, the stage `simulate` executes
+the plan, and then:
 
-1. If results steer the study, runs that fail the user's checks are quarantined now. Waiting for the
-   stage `validate` would let invalid values decide on the next round.
-2. The method gets a fresh `History` from the ledger, and returns the next `Round`.
-3. If that round adds a run, `next_round` enters it in the ledger before anything is simulated.
+1. If the results steer the study, runs that fail the user's checks are quarantined immediately.
+   Waiting for the stage `validate` would let invalid values influence the next round.
+2. The method gets an up-to-date `History` from the ledger, and returns the next `Round`.
+3. If that round adds runs, `next_round` registers them in the ledger before they are simulated.
 
-A resumed command goes through the same loop. The runs of its stored rounds have results, so they are
-not simulated again.
+A resumed command goes through the same loop. The runs of the stored rounds already have results, so
+they are not simulated again.
 """
 
 from __future__ import annotations
@@ -37,12 +38,18 @@ from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 
 def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = ()) -> None:
-    """Check the metrics in the settings against the first results, before more runs are spent.
+    """Check the metric names in the settings against the first results, before more runs start.
 
-    A plain name that is like no other may be one that only later runs report.
+    An unknown plain name is accepted unless it resembles a known metric, because only later runs
+    may report that metric.
+
+    Args:
+        session: The experiment's session.
+        asked_before: Metrics that keep the meaning which they have in stored results.
 
     Raises:
-        ConfigurationError: one is an expression over no series, or nearly the name of a metric.
+        ConfigurationError: a name is an expression over a series that does not exist, or looks like
+            a misspelling of a known metric.
     """
     ledger = session.ledger
     points = session.experiment().points
@@ -60,30 +67,38 @@ def expect_no_misspelt_metric(session: Session, asked_before: Collection[str] = 
     for name, plain in kept.items():
         session.warn(
             f"{name} is about the agents at the end, like {plain}, as in the stored results. "
-            "It is no extreme over the steps"
+            "It is not a maximum or minimum over the steps"
         )
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
-        doubtful = [
+        suspicious = [
             name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
         ]
-        expect_named(session.ledger, records, [n for n in doubtful if n not in kept], key)
+        expect_named(session.ledger, records, [n for n in suspicious if n not in kept], key)
 
 
 def _kept_meanings(
     session: Session, records: Sequence[RunRecord], asked_before: Collection[str]
 ) -> dict[str, str]:
-    """Return the plain name of each metric that only a new experiment would have to make clear."""
-    found = {name: over_the_agents(session.ledger, records, name) for name in asked_before}
-    return {name: plain for name, plain in sorted(found.items()) if plain}
+    """Map each ambiguous metric that keeps its stored meaning to its unambiguous name.
+
+    A new experiment would have to use the unambiguous name, such as `heat.max` for `max(heat)`.
+    """
+    plain_names = {name: over_the_agents(session.ledger, records, name) for name in asked_before}
+    return {name: plain for name, plain in sorted(plain_names.items()) if plain}
 
 
 def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
-    """Yield registered plans. Each must be executed before the next is asked for.
+    """Yield the registered plan of each round. Execute each plan before requesting the next.
+
+    Args:
+        session: The experiment's session.
+        plan: The registered plan of the first round.
+        n_executed: Returns how many runs this command has executed, to estimate the time left.
 
     Raises:
-        ConfigurationError: the settings name a metric that no run has; the runs are kept.
-        OwnershipLost: the experiment was deleted meanwhile.
-        QuorumlabError: the method cannot go on.
+        ConfigurationError: the settings name a metric that no run has. The runs are kept.
+        OwnershipLost: the experiment has been deleted in the meantime.
+        QuorumlabError: the method cannot continue.
     """
     config = session.config
     method = method_of(session.config)
@@ -96,41 +111,42 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         yield plan
         if method.traits.is_adaptive and (number == 1 or steering_checks(config)):
             steering.quarantine_failing(session.name)
-        so_far = History(session.ledger, session.experiment())
+        history = History(session.ledger, session.experiment())
         if method.traits.is_sample:
-            _expect_named_metrics(session, so_far, asked_before)
-        if (progress := narrator.progress(so_far)) is not None:
+            _check_named_metrics(session, history, asked_before)
+        if (progress := narrator.progress(history)) is not None:
             text, n_left = progress
             seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0
-            session.listener.note(f"• {text}{_time_left(seconds)}")
-        if (following := next_round(session, method, so_far)) is None:
+            session.listener.note(f"• {text}{_format_time_left(seconds)}")
+        if (next_plan := next_round(session, method, history)) is None:
             return
-        plan = following
+        plan = next_plan
 
 
 def next_round(session: Session, method: Method, so_far: History) -> Plan | None:
-    """Register the runs that the method asks for, and return their plan; None if there are none."""
+    """Register the runs that the method requests, and return their plan, or None if none is new."""
     ledger = session.ledger
     name = session.name
     try:
-        asked = method.next_round(so_far)
-    except (ConfigurationError, RunFailed):  # resuming would only meet the same error
+        requested = method.next_round(so_far)
+    except (ConfigurationError, RunFailed):  # resuming would only raise the same error
         ledger.set_experiment(name, was=State.RUNNING, state=State.FAILED)
         raise
-    if asked is None or not so_far.lacks(asked):
+    if requested is None or not so_far.lacks(requested):
         return None
-    plan = planner_of(session.config).plan(asked)
+    plan = planner_of(session.config).plan(requested)
     if plan.replicates is not None:
-        # Stored runs of these replicates may have other drawn values. The new runs replace them.
+        # Stored runs of these replicates may have different drawn values. The new runs replace
+        # them.
         wanted = set(plan.runs.run_keys())
         rows = ledger.runs_of(name, replicates=plan.replicates)
         release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
-    write_plan(session, plan, session.experiment(), memory=asked.memory)
+    write_plan(session, plan, session.experiment(), memory=requested.memory)
     return plan
 
 
-def _expect_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
-    """Check the metrics in the settings now, since only results show which ones a user's model has."""
+def _check_named_metrics(session: Session, so_far: History, asked_before: Collection[str]) -> None:
+    """Check the metric names in the settings. Only results reveal the metrics of a user's model."""
     if session.config.named_outcomes:
         expect_outcomes(session.ledger, so_far.records)
     for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
@@ -139,5 +155,5 @@ def _expect_named_metrics(session: Session, so_far: History, asked_before: Colle
             expect_named(session.ledger, so_far.records, [n for n in metrics if n not in kept], key)
 
 
-def _time_left(seconds: float) -> str:
+def _format_time_left(seconds: float) -> str:
     return f"; about {in_units(max(1, seconds))} left" if seconds else ""

@@ -1,30 +1,31 @@
-"""Decide which runs are executed next, and how many in one batch. Results do not depend on this.
+"""Decide which runs execute next, and how many form a batch. Results do not depend on this.
 
-Each batch costs the driver about a tenth of a second, so quick runs need large batches. But one
-large batch at the end would leave the other workers idle. How long runs take is not known
-beforehand, and differs between points. So the schedule measures that (`Pace`), and makes each batch
-only when there is room for it:
+Each batch costs the driver about a tenth of a second, so quick runs need large batches. However,
+one large batch at the end would leave the other workers idle. The duration of runs is not known in
+advance, and differs between points. The schedule therefore measures it (`Pace`), and forms each
+batch only when the batch can be submitted:
 
 1. Points that have not been tried come first, with one replicate each.
-2. Then points with long runs go first, so that no long run begins last. Points with similar runs
-   take turns.
-3. A batch is filled up to half of one worker's share of the remaining time, within `MIN_SECONDS`
-   and `MAX_SECONDS`. So batches shrink towards the end, and all workers finish together.
+2. Points with long runs come next, so that no long run starts last. Points with runs of similar
+   duration take turns.
+3. A batch is filled up to half of one worker's share of the remaining time, but within
+   `MIN_SECONDS` and `MAX_SECONDS`. Batches thus shrink towards the end, and all workers finish at
+   about the same time.
 
-For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each. The next batch gets 25
-s, or 250 runs, and the one after it 187. If the estimate proves too low, the worker returns the
-runs behind a slow one (`runs/watch.py`).
+For example, 2 workers have 1,000 runs of 0.1 s left, which is 50 s for each worker. The next batch
+gets 25 s, or 250 runs, and the batch after that gets 187 runs. If the estimate proves too low, the
+worker returns the runs that are queued behind a slow run (`sim_core/runs/watch.py`).
 
-A *unit* is what is never spread over batches if it fits into one: a single run of a user's model,
-or replicates of the built-in model that advance together. A *kind* of run is what it needs in CPUs
-and memory (see `room`).
+A *unit* is a group of runs that is never split if it fits into one batch: a single run of a user's
+model, or replicates of the built-in model that advance together. The *kind* of a run is the number
+of CPUs and the memory that it needs (see `room`).
 
-The runs of a point are taken from their sequence only when they are next in line. A plan makes each
-run at that moment, so the runs that wait take no memory.
+A point's runs are read from their sequence only when they are next in line. A plan creates each run
+at that moment, so waiting runs take no memory.
 
-A run that can start from the warm-up of another waits until that warm-up is stored
-(`runs/warm_ups.py`) and checked (`followers.py`). The schedule itself never gives up a run. If all first runs fail,
-`early_failure.py` removes the others from it.
+A run that can start from another run's warm-up waits until that warm-up is stored
+(`sim_core/runs/warm_ups.py`) and checked (`followers.py`). The schedule itself never drops a run.
+If the first runs all fail, `early_failure.py` removes the other runs from the schedule.
 """
 
 from __future__ import annotations
@@ -48,21 +49,29 @@ from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.followers import Followers
 
 MIN_SECONDS = 0.25
+"""Lower bound on the target duration of a batch.
+
+As a Prefect task, each batch has an overhead of about a tenth of a second.
+"""
 MAX_SECONDS = 60.0
-"""Bounds on the time that a batch should take. As a Prefect task, each costs about a tenth of a second."""
+"""Upper bound on the target duration of a batch."""
 MAX_RUNS = 1_000
 MAX_FOLLOWERS = 50
-"""The most runs in a batch if they start from warm-ups. Each comes with a checkpoint of up to 4 MB."""
+"""The maximum number of runs in a batch if they start from warm-ups.
+
+Each of these runs is sent with a checkpoint of up to 4 MB.
+"""
 LONG_SECONDS = 1.0
-"""Runs that are shorter than this are not sorted by their length."""
+"""Runs that are shorter than this are not sorted by their duration."""
 BATCHES_PER_WORKER = 8
-"""If replicates advance together, their units are kept small enough for about so many batches."""
+"""If replicates advance together, units are sized to give each worker about this many batches."""
 GOOD_TOGETHER = 25
+"""Advancing replicates together saves much time up to this number of replicates."""
 MAX_TOGETHER = 100
-"""Advancing replicates together saves much time up to the first size, and none beyond the second."""
+"""Advancing more than this number of replicates together saves no further time."""
 
 Unit = list[RunSpec]
-"""Runs that gain from being in one batch."""
+"""Runs that benefit from being in the same batch."""
 
 
 class Pace:
@@ -75,14 +84,14 @@ class Pace:
         self._lock = threading.Lock()
 
     def add(self, point: str, seconds: float, steps: int) -> None:
-        """Count steps that a worker has simulated."""
+        """Record that a worker has simulated `steps` steps of a point in `seconds`."""
         with self._lock:
             self._seconds[point] += seconds
             self._steps[point] += steps
             self._changed.add(point)
 
     def news(self) -> dict[str, float]:
-        """Return the seconds per step of the points with more steps since the last call."""
+        """Return the seconds per step of each point with new measurements since the last call."""
         with self._lock:
             changed = sorted(self._changed)
             self._changed = set()
@@ -99,16 +108,16 @@ class _Point:
     """The units that are next in line. There is at least one as long as any run waits."""
     runs: Sequence[RunSpec] = ()
     later: range = range(0)
-    """The places in `runs` of the runs that wait behind the units."""
+    """The indices in `runs` of the runs that wait behind the units."""
     n_steps: int = 0
     n_taken: int = 0
-    """Units that were handed out."""
+    """The number of units that have been put into batches."""
     step_seconds: float | None = None
     leads: bool = False
-    """Whether other runs wait for the warm-ups of its runs."""
+    """Whether other runs are waiting for the warm-ups of this point's runs."""
 
     def unit_of(self, places: range) -> Unit:
-        return [self.runs[place] for place in places]
+        return [self.runs[index] for index in places]
 
     @property
     def run_seconds(self) -> float:
@@ -116,7 +125,7 @@ class _Point:
 
     @property
     def rank(self) -> tuple[bool, int, int, int]:
-        """Untried points and leaders first, then those with long runs, otherwise each in turn."""
+        """The sort key: untried points and leaders first, then long runs, then points in turn."""
         length = int(self.run_seconds / LONG_SECONDS).bit_length()
         return self.n_taken > 0 and not self.leads, -length, self.n_taken, self.index
 
@@ -133,9 +142,15 @@ class Schedule:
         needs: Needs | None = None,
         followers: Followers | None = None,
     ):
-        """`points` has the runs of each point. For `checks_seed`, see `_with_check`.
+        """Create the schedule of a round.
 
-        `followers` is needed if the points have stored warm-ups (`has_warm_ups`).
+        Args:
+            points: The runs, grouped by point.
+            n_workers: The number of workers.
+            checks_seed: Whether one run is repeated to check the seed (see `_take_seed_check`).
+            needs: The resources that the runs require.
+            followers: Decides which runs may start from a warm-up. It is required if
+                `has_warm_ups(points)` is true.
         """
         self._followers = followers
         self.pace = Pace()
@@ -143,22 +158,25 @@ class Schedule:
         self._unit_runs = _unit_runs(points, n_workers)
         self._points: dict[str, _Point] = {}
         self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
-        """A heap of points for each kind of run. Outdated ranks stay in it until `_first` meets them."""
+        """A heap of points for each kind of run. `_first_point` discards outdated entries."""
         self._n_runs = 0
         self._n_batches = 0
         self._seconds = 0.0
-        """What the waiting runs of measured points will take."""
-        self._least_seconds = MIN_SECONDS
-        """The least time of a batch. It is higher in a long experiment, which need not end as evenly."""
-        self._unchecked = points[-1][0].point if checks_seed and not followers else None
+        """The estimated duration of the waiting runs of all points that have been measured."""
+        self._min_batch_seconds = MIN_SECONDS
+        """The minimum target duration of a batch.
+
+        It is higher in a long experiment, where it matters less that all workers finish together.
+        """
+        self._seed_check_point = points[-1][0].point if checks_seed and not followers else None
         self._checks_next_batch = checks_seed and followers is not None
         self._held: dict[str, list[list[RunSpec]]] = {}
-        """The waves of runs that wait for a leader, by its key."""
+        """The waves of runs that are waiting for a leader, by the leader's run key."""
         if followers is not None:
             groups = prefix_groups(list(chain.from_iterable(points)))
             followers.note_groups(groups)
             for group in with_witness(groups):
-                self._start(waves(group))
+                self._add_waves(waves(group))
         elif may_share_steps([runs[0] for runs in points]):
             self.add(chain.from_iterable(points))
         else:
@@ -167,7 +185,7 @@ class Schedule:
         units = (unit for point in self._points.values() for unit in point.units)
         largest = max(map(len, units), default=1)
         self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
-        """The size of the largest batch."""
+        """The maximum number of runs in a batch."""
         if followers is not None:
             self.most_runs = MAX_FOLLOWERS
 
@@ -175,7 +193,7 @@ class Schedule:
         return self._n_runs
 
     def add(self, specs: Iterable[RunSpec]) -> None:
-        """Let runs wait. Those with common steps before an intervention stay together."""
+        """Add runs to the schedule. Runs that share steps before an intervention stay together."""
         admitted = self._followers.admit(specs) if self._followers else list(specs)
         for group in prefix_batches(admitted):
             label = group[0].point
@@ -184,12 +202,12 @@ class Schedule:
             if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
                 point.units.append([])
             point.units[-1] += group
-            self._count(point, group, 1)
+            self._update_totals(point, group, 1)
             if is_new:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
     def take_back(self, specs: Sequence[RunSpec]) -> None:
-        """Let runs wait that a worker has returned. They get their old places, before later replicates."""
+        """Put runs that a worker has returned back into the schedule, before later replicates."""
         points = {spec.point: self._point_of(spec) for spec in specs}
         later = {label: point.units for label, point in points.items()}
         for point in points.values():
@@ -201,36 +219,40 @@ class Schedule:
             if point.units:
                 heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
-    def _start(self, waves: list[list[RunSpec]]) -> None:
-        """Let the first wave wait for a worker, and the others for its last run."""
+    def _add_waves(self, waves: list[list[RunSpec]]) -> None:
+        """Schedule the first wave, and hold back the later waves until its last run is released."""
         first, *later = waves
         if later:
             self._held[first[-1].run_key] = later
             point = self._point_of(first[-1])
-            if not point.units:  # otherwise its rank is in the heap
+            if not point.units:  # otherwise the point's rank is already in the heap
                 point.leads = True
         self.add(first)
 
     @property
     def holds_runs(self) -> bool:
-        """Whether runs wait for a warm-up. They do not count in the length of the schedule."""
+        """Whether any runs are waiting for a warm-up. `len` does not count these runs."""
         return bool(self._held or (self._followers and self._followers.holds_runs))
 
     def release(self, leaders: Iterable[str] | None = None) -> None:
-        """Let the runs go that wait for these runs; by default, for any run."""
+        """Schedule the runs that are waiting for the given leaders.
+
+        Args:
+            leaders: The run keys of the leaders. By default, all leaders.
+        """
         for key in list(self._held) if leaders is None else leaders:
             if later := self._held.pop(key, None):
-                self._start(later)
+                self._add_waves(later)
 
     def _add_point(self, runs: Sequence[RunSpec]) -> None:
-        """Let all runs of a new point wait."""
+        """Add all runs of a new point to the schedule."""
         first = runs[0]
         point = self._point_of(first)
         point.runs = runs
         point.later = range(len(runs))
         point.n_steps = len(runs) * first.steps
         self._n_runs += len(runs)
-        self._line_up(point)
+        self._fill_next_unit(point)
         heapq.heappush(self._ranks[point.kind], (point.rank, first.point))
 
     def _point_of(self, spec: RunSpec) -> _Point:
@@ -238,8 +260,8 @@ class Schedule:
             self._points[spec.point] = _Point(len(self._points), self._needs.kind_of(spec.config))
         return self._points[spec.point]
 
-    def _line_up(self, point: _Point) -> None:
-        """Make a unit of a point's next runs, if it has none."""
+    def _fill_next_unit(self, point: _Point) -> None:
+        """Form a unit from a point's next runs, if the point has no unit."""
         if point.later and not point.units:
             point.units.append(point.unit_of(point.later[: self._unit_runs]))
             point.later = point.later[self._unit_runs :]
@@ -248,7 +270,7 @@ class Schedule:
         return len(point.units) + math.ceil(len(point.later) / self._unit_runs)
 
     def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
-        """Take some of the waiting runs away, and return them."""
+        """Remove and return the waiting runs for which `is_removed` is true."""
         specs: list[RunSpec] = []
         for point in self._points.values():
             specs += chain(*point.units, point.unit_of(point.later))
@@ -268,8 +290,11 @@ class Schedule:
         return removed
 
     def demand(self) -> int:
-        """Return how many more workers would each get a full batch. A run of unknown length is one."""
-        self._learn()
+        """Return how many additional workers would each get a full batch.
+
+        A unit of unknown duration counts as one batch.
+        """
+        self._update_estimates()
         return int(
             sum(
                 self._n_units(point)
@@ -281,8 +306,8 @@ class Schedule:
 
     def kinds(self) -> list[RunKind]:
         """Return the kinds of the waiting runs, in the order in which they should get a batch."""
-        self._learn()
-        return sorted(filter(self._first, self._ranks), key=lambda kind: self._ranks[kind][0])
+        self._update_estimates()
+        return sorted(filter(self._first_point, self._ranks), key=lambda kind: self._ranks[kind][0])
 
     def take(
         self,
@@ -292,36 +317,47 @@ class Schedule:
         *,
         kind: RunKind | None = None,
     ) -> Batch:
-        """Return the next batch, whose runs are of one kind. Some of that kind must be waiting."""
-        self._learn()
+        """Remove the next batch from the schedule, and return it.
+
+        Args:
+            n_workers: The number of workers that share the remaining runs.
+            max_runs: The maximum number of runs in the batch.
+            max_seconds: The maximum target duration of the batch.
+            kind: The kind of all runs in the batch. At least one run of this kind must be waiting.
+                By default, the kind with the highest priority.
+        """
+        self._update_estimates()
         kind = kind or self.kinds()[0]
-        part = self._seconds / (2 * n_workers)
-        self._least_seconds = max(self._least_seconds, min(LONG_SECONDS, part / 20))
-        target = min(MAX_SECONDS, max_seconds, max(self._least_seconds, part))
-        # Untried points have no time yet. They are spread over about four batches for each worker.
+        half_share_seconds = self._seconds / (2 * n_workers)
+        self._min_batch_seconds = max(
+            self._min_batch_seconds, min(LONG_SECONDS, half_share_seconds / 20)
+        )
+        target = min(MAX_SECONDS, max_seconds, max(self._min_batch_seconds, half_share_seconds))
+        # Untried points have no time estimate yet. They are spread over about four batches per
+        # worker.
         untried = math.ceil(min(len(self._points), self._n_runs) / (4 * n_workers))
         # `share` is how full the batch is: 1 means full.
-        specs = self._with_check(kind)
+        specs = self._take_seed_check(kind)
         share = 0.0
-        while len(specs) < max_runs and (first := self._first(kind)):
+        while len(specs) < max_runs and (first := self._first_point(kind)):
             label, point = first
             n_runs = len(point.units[0])
             if point.step_seconds is not None:
                 share += n_runs * point.run_seconds / target
             elif not point.n_taken:
                 share += 1 / untried
-            else:  # its first run is long, or has failed
+            else:  # the point's first run is still running, or has failed
                 share += 1 / max(1, point.n_taken - n_workers)
             if specs and (share > 1 + 1e-9 or len(specs) + n_runs > max_runs):
                 break
             is_slow = n_runs * point.run_seconds >= SLOW_SECONDS
-            specs += self._pop(label, max_runs)
-            if is_slow:  # its worker would return the runs behind it
+            specs += self._pop_unit(label, max_runs)
+            if is_slow:  # the worker would return any runs behind this unit
                 break
-        if self._unchecked is not None and not self._n_runs and not self._held:
+        if self._seed_check_point is not None and not self._n_runs and not self._held:
             specs[-1] = replace(specs[-1], is_checked=True)
-            self._unchecked = None
-        if self._checks_next_batch:  # it begins with a run from step 0, unlike the last batch
+            self._seed_check_point = None
+        if self._checks_next_batch:  # unlike the last batch, this one begins with a run from step 0
             specs[0] = replace(specs[0], is_checked=True)
             self._checks_next_batch = False
         self._n_batches += 1
@@ -332,31 +368,32 @@ class Schedule:
         self._n_batches += 1
         return Batch(self._n_batches - 1, (), witness)
 
-    def _with_check(self, kind: RunKind) -> list[RunSpec]:
-        """Return the run that is repeated to check the model's seed, as soon as it is known to be short.
+    def _take_seed_check(self, kind: RunKind) -> list[RunSpec]:
+        """Take the unit whose last run is repeated to check the seed, if it is known to be short.
 
-        It is the last run of the last point, because the first point often has less randomness.
-        If that is long, the run that is handed out last takes its place: it is among the shortest.
+        That run is the last run of the last point, because the first point often has less
+        randomness. If that run is long, the last run to be scheduled is checked instead, because it
+        is among the shortest. Return an empty list if the check is not due yet.
         """
-        point = self._points.get(self._unchecked or "")
+        point = self._points.get(self._seed_check_point or "")
         if not point or not point.units or point.step_seconds is None:
             return []
         if point.run_seconds >= LONG_SECONDS or point.kind != kind:
             return []
-        first = self._first(kind)
-        if first is not None and not first[1].n_taken:  # the first replicates go before it
+        first = self._first_point(kind)
+        if first is not None and not first[1].n_taken:  # each point's first replicate goes first
             return []
-        self._unchecked = None
+        self._seed_check_point = None
         if point.later:
             start = (len(point.later) - 1) // self._unit_runs * self._unit_runs
             unit = point.unit_of(point.later[start:])
             point.later = point.later[:start]
         else:
             unit = point.units.pop()
-        self._count(point, unit, -1)
+        self._update_totals(point, unit, -1)
         return [*unit[:-1], replace(unit[-1], is_checked=True)]
 
-    def _learn(self) -> None:
+    def _update_estimates(self) -> None:
         for label, seconds in self.pace.news().items():
             if (point := self._points.get(label)) is not None:
                 self._seconds += (seconds - (point.step_seconds or 0.0)) * point.n_steps
@@ -364,7 +401,7 @@ class Schedule:
                 if point.units:
                     heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
-    def _first(self, kind: RunKind) -> tuple[str, _Point] | None:
+    def _first_point(self, kind: RunKind) -> tuple[str, _Point] | None:
         while ranks := self._ranks[kind]:
             rank, label = ranks[0]
             point = self._points[label]
@@ -373,20 +410,20 @@ class Schedule:
             heapq.heappop(ranks)
         return None
 
-    def _pop(self, label: str, max_runs: int) -> Unit:
+    def _pop_unit(self, label: str, max_runs: int) -> Unit:
         point = self._points[label]
         unit = point.units.popleft()
         if len(unit) > max_runs:
             point.units.appendleft(unit[max_runs:])
             unit = unit[:max_runs]
-        self._count(point, unit, -1)
+        self._update_totals(point, unit, -1)
         point.n_taken += 1
-        self._line_up(point)
+        self._fill_next_unit(point)
         if point.units:
             heapq.heapreplace(self._ranks[point.kind], (point.rank, label))
         return unit
 
-    def _count(self, point: _Point, unit: Unit, sign: int) -> None:
+    def _update_totals(self, point: _Point, unit: Unit, sign: int) -> None:
         n_steps = sign * sum(spec.steps for spec in unit)
         point.n_steps += n_steps
         self._n_runs += sign * len(unit)
@@ -394,17 +431,17 @@ class Schedule:
 
 
 def has_warm_ups(points: Sequence[Sequence[RunSpec]]) -> bool:
-    """Return whether some of these runs may start from the stored warm-ups of others."""
+    """Return whether some of these runs may start from the stored warm-ups of other runs."""
     firsts = [runs[0] for runs in points]
     return StoredWarmUps.of(firsts[0].model).stores_warm_ups and may_share_steps(firsts)
 
 
 def _unit_runs(points: Sequence[Sequence[RunSpec]], n_workers: int) -> int:
-    """Return how many replicates should advance together, so that each worker gets as many."""
+    """Return how many replicates should advance together, so that workers get equal shares."""
     firsts = [runs[0] for runs in points]
     together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in firsts))
     if together == 1:
         return 1
-    each = sum(map(len, points)) / n_workers
-    most = min(MAX_TOGETHER, max(together, math.ceil(each / BATCHES_PER_WORKER)))
-    return math.ceil(each / math.ceil(each / most))
+    runs_per_worker = sum(map(len, points)) / n_workers
+    max_together = min(MAX_TOGETHER, max(together, math.ceil(runs_per_worker / BATCHES_PER_WORKER)))
+    return math.ceil(runs_per_worker / math.ceil(runs_per_worker / max_together))

@@ -1,6 +1,7 @@
-"""Execute batches on the Ray of `quorumlab up`, in turns with other experiments.
+"""Execute batches on the Ray instance of `quorumlab up`, taking turns with other experiments.
 
-`open_executor.py` decides when a command uses that Ray, and `late_ray.py` when it joins later.
+`open_executor.py` decides whether a command uses that instance, and `late_ray.py` decides when a
+command that has started in worker processes connects to it.
 """
 
 from __future__ import annotations
@@ -30,10 +31,16 @@ STOP_SECONDS = 5.0
 def shared_executor(
     shared: SharedRay, config: ExecutorConfig, log: LogTarget | None, needs: Needs
 ) -> Iterator[SharedExecutor]:
-    """Use the Ray of `up` while the block lasts.
+    """Connect to the Ray instance of `up`, and yield an executor for the duration of the block.
+
+    Args:
+        shared: The workspace's Ray instance.
+        config: The executor settings.
+        log: Where the workers write their logs.
+        needs: The resources and environment that the runs require.
 
     Raises:
-        ExecutorStartError: it cannot be used.
+        ExecutorStartError: the Ray instance cannot be used.
     """
     with (
         link_to_shared(shared, log.experiment if log else "", config.nice) as link,
@@ -43,7 +50,10 @@ def shared_executor(
 
 
 class SharedExecutor(RayExecutor):
-    """Treats the workers of a Ray that was started for the whole machine as this command's own."""
+    """Executes batches on the machine's shared Ray instance.
+
+    The Ray workers that it uses are monitored and stopped as if the command had started them.
+    """
 
     max_batch_seconds = 5.0  # other experiments get a CPU only between batches
     reason = "shared through quorumlab up"
@@ -53,8 +63,8 @@ class SharedExecutor(RayExecutor):
     ) -> None:
         size = link.nodes()[0]["Resources"]
         self._free_cpus = min(n_cpus(config), int(size["CPU"]))
-        """How many of `executor.num_cpus` no task of this command has asked for."""
-        self._most = {"num_cpus": self._free_cpus, "memory": int(size["memory"])}
+        """The part of `executor.num_cpus` that no task of this command has requested."""
+        self._max_resources = {"num_cpus": self._free_cpus, "memory": int(size["memory"])}
         self._turns = threading.Condition()
         self._processes = set[psutil.Process]()
         config = config.model_copy(update={"num_cpus": self._free_cpus})
@@ -63,22 +73,27 @@ class SharedExecutor(RayExecutor):
     def _answers(
         self, work: Callable[[], Iterator[Any]], options: dict[str, Any]
     ) -> Generator[Any, None, None]:
-        """Stay within this command's CPUs. A run that asks for too much is tried with all there is."""
-        options = options | {name: min(options[name], most) for name, most in self._most.items()}
+        """Run a task within this command's CPU limit.
+
+        A run that requests more than is available is tried with all available resources.
+        """
+        options = options | {
+            name: min(options[name], limit) for name, limit in self._max_resources.items()
+        }
         with (
-            self._holding(options["num_cpus"]),
+            self._reserving_cpus(options["num_cpus"]),
             closing(super()._answers(work, options)) as answers,
         ):
             for answer in answers:
                 if isinstance(answer, WorkerId):
-                    with suppress(psutil.NoSuchProcess):  # the next answer reports that
+                    with suppress(psutil.NoSuchProcess):  # the next item reports the worker's death
                         worker = psutil.Process(answer.pid)
                         self._processes.add(worker)
                         OUTSIDE_WORKERS.add(worker)
                 yield answer
 
     @contextmanager
-    def _holding(self, cpus: int) -> Iterator[None]:
+    def _reserving_cpus(self, cpus: int) -> Iterator[None]:
         with self._turns:
             self._turns.wait_for(lambda: self._free_cpus >= cpus)
             self._free_cpus -= cpus
@@ -90,7 +105,7 @@ class SharedExecutor(RayExecutor):
                 self._turns.notify_all()
 
     def close(self) -> None:
-        """Leave Ray, and wait until the workers have ended, so that their files can be removed."""
+        """Disconnect from Ray, and wait for the workers to exit, so their files can be removed."""
         super().close()
         workers = list(self._processes)
         OUTSIDE_WORKERS.difference_update(workers)

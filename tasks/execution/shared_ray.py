@@ -1,4 +1,4 @@
-"""The files through which commands find the Ray that `quorumlab up` keeps for a workspace."""
+"""The files through which commands find the Ray instance of `quorumlab up` for a workspace."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from quorumlab.sim_core.system.machine.operating_system import boot_id
 RAY_RECORD = "ray.json"
 RAY_LOGIN_FILE = "ray.token"
 SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
-"""Keeps Ray from killing a worker's children. One is the watcher, which must end the model's processes."""
+"""Stops Ray from killing a worker's child processes.
+
+One of these children is the watcher, which must survive in order to stop the model's processes.
+"""
 ON_LOOPBACK = SPARE_WATCHER | {
     # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
@@ -27,31 +30,36 @@ ON_LOOPBACK = SPARE_WATCHER | {
 
 @dataclass(frozen=True)
 class SharedRay:
-    """The Ray of a workspace, between `up` and `down`."""
+    """The Ray instance of a workspace, between `quorumlab up` and `quorumlab down`."""
 
     workspace: Path
     address: str = ""
-    """HOST:PORT of its head, while it runs."""
+    """HOST:PORT of the head, or an empty string if the instance is not running."""
     trouble: str = ""
-    """Why it has no address."""
+    """The reason why the instance has no address."""
 
     def write(self) -> None:
-        """Tell later commands."""
+        """Write the record through which later commands find this instance."""
         record = {"address": self.address, "trouble": self.trouble, "boot": boot_id()}
         write_whole(
-            self.workspace / RAY_RECORD, json.dumps(record | {"for": _place(self.workspace)})
+            self.workspace / RAY_RECORD, json.dumps(record | {"for": _location_id(self.workspace)})
         )
 
     def environment(self) -> dict[str, str]:
-        """Return this process's variables, with access to this Ray in place of any other."""
-        other = ("RAY_AUTH_", "RAY_ADDRESS")
-        kept = {name: value for name, value in os.environ.items() if not name.startswith(other)}
+        """Return this process's environment variables, changed to access this Ray instance."""
+        ray_prefixes = ("RAY_AUTH_", "RAY_ADDRESS")
+        kept = {
+            name: value for name, value in os.environ.items() if not name.startswith(ray_prefixes)
+        }
         token = self.workspace.absolute() / RAY_LOGIN_FILE
         return kept | ON_LOOPBACK | {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN_PATH": str(token)}
 
 
 def find_shared_ray(workspace: Path) -> SharedRay | None:
-    """Return a workspace's Ray, working or not. None after a reboot, in a copy, or on another machine.
+    """Return a workspace's Ray instance, whether or not it works.
+
+    Return None if there is no record, if the record is from before a reboot or from another
+    machine, or if the workspace is a copy.
 
     Raises:
         UserError: the record is damaged.
@@ -59,9 +67,9 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
     file = workspace.expanduser() / RAY_RECORD
     try:
         record = json.loads(file.read_bytes())
-        boot = dict(record).get("boot")  # under WSL, the time of the boot moves with hibernation
+        boot = dict(record).get("boot")  # under WSL, the boot time shifts with hibernation
         is_old = boot != boot_id() if boot else file.stat().st_mtime < psutil.boot_time()
-        if record["for"] != _place(file.parent) or is_old:
+        if record["for"] != _location_id(file.parent) or is_old:
             return None
         return SharedRay(file.parent, record["address"], record["trouble"])
     except (FileNotFoundError, NotADirectoryError, PermissionError):
@@ -70,6 +78,6 @@ def find_shared_ray(workspace: Path) -> SharedRay | None:
         raise UserError(f"{file} cannot be read: {error}. Run quorumlab down, then up") from error
 
 
-def _place(workspace: Path) -> str:
+def _location_id(workspace: Path) -> str:
     machine = "" if psutil.MACOS else os.uname().nodename  # a Mac's name changes with the network
     return f"{os.getuid()}@{machine}:{workspace.resolve()}"

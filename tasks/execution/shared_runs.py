@@ -1,8 +1,9 @@
-"""Wait for the runs that another command is simulating, once all other runs are handed out.
+"""Wait for the runs that another command is simulating, after all other runs are submitted.
 
-Two experiments that run at once may have runs in common. The command that claims such a run first
-simulates it. The other command asks the ledger now and then, and takes the result. If the first
-command dies or fails the run, the run is free again, and returns to the schedule of the second.
+Two experiments that run at the same time may have runs in common. The command that claims such a
+run first simulates it. The second command polls the ledger, and reuses the result. If the first
+command dies, or the run fails there, the run becomes free again and returns to the schedule of the
+second command.
 """
 
 from __future__ import annotations
@@ -19,33 +20,33 @@ from quorumlab.tasks.session import Session
 
 
 class SharedRuns:
-    """The runs that this command has left to other commands. Batches may add to them from their threads."""
+    """The runs that this command leaves to other commands. Batch threads may call `add`."""
 
     def __init__(self, session: Session, ended: Callable[[RunSpec], None] = lambda _: None) -> None:
         self._session = session
         self._ended = ended
         self._awaited: deque[RunSpec] = deque()
         self._announced: set[str] = set()
-        self._counting = threading.Lock()
+        self._lock = threading.Lock()
         self.last_finished: RunSpec | None = None
         self.finished_steps = 0
-        """The steps of the runs whose results have come."""
+        """The total number of steps in the runs that other commands have finished."""
 
     def __bool__(self) -> bool:
         return bool(self._awaited)
 
     def add(self, standing: Standing) -> None:
-        """Note what other commands have finished, and what they are busy with."""
+        """Record which runs other commands have finished, and which they are still simulating."""
         self._awaited.extend(spec for spec, _ in standing.awaited)
         for spec in standing.finished:
-            with self._counting:
+            with self._lock:
                 self.last_finished = spec
                 self.finished_steps += spec.steps
             self._ended(spec)
             self._session.listener.reused(spec.run_key)
 
     def look(self) -> list[RunSpec]:
-        """Take the results that have come. Return the runs that their command has left without one."""
+        """Collect new results, and return the runs that other commands have left unfinished."""
         specs = [self._awaited.popleft() for _ in range(min(len(self._awaited), KEYS_AT_ONCE))]
         standing = self._session.ledger.take_results(self._session.name, specs)
         self.add(standing)

@@ -1,26 +1,28 @@
-"""Execute a batch of runs, from the claim to the last committed segment, also if workers die.
+"""Execute a batch of runs, from the claim to the last committed segment, even if workers die.
 
-This runs in a thread of the driver. One *try* has these steps:
+This code runs in a thread of the driver. One *try* has these steps:
 
-1. Claim the runs in the ledger. Those that another command has finished or is simulating drop out.
-2. Find where each run starts: at its newest checkpoint that is whole and signed, or else after the
-   warm-up of another run, or at step 0. If that is not the end of its attempt, the run gets a new
-   attempt.
+1. Claim the runs in the ledger. Runs that another command has finished or is simulating are dropped
+   from the batch.
+2. Find where each run starts: at its newest intact and signed checkpoint, otherwise after the
+   warm-up of another run, otherwise at step 0. If the run's attempt has stored steps beyond that
+   point, the run gets a new attempt.
 3. Send the runs to a worker, and store the segments that come back (`batch_segments`).
 
-An error that the model raises fails that run, and this command does not try it again. A worker that
-*dies* says nothing, and any of its runs may have killed it, or none. So the runs that are not over
-get further tries *one by one*, each from its last checkpoint. A run fails once it has been alone in
-`limits.attempts` deaths in a row without getting further. The ledger keeps this count, as
-`Claim.tries`.
+If the model raises an exception, that run fails, and this command does not retry it. If a worker
+*dies*, it reports nothing, and the cause may be any of its runs or none of them. The unfinished
+runs are therefore retried *one by one*, each from its last checkpoint. A run fails after its worker
+has died `limits.attempts` times in a row while executing only this run, without making progress.
+The ledger stores this count as `Claim.tries`.
 
-For example, run 3 of a batch of five always crashes its worker. Runs 1 and 2 are committed by then.
-Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If the worker was only killed
-once from outside, all five finish. A batch that finds runs of a killed *command* also goes one by
-one, for the same reason.
+For example, run 3 in a batch of five always crashes its worker. Runs 1 and 2 are already committed
+by then. Run 3 is tried alone three times, and fails. Runs 4 and 5 then finish. If the worker was
+only killed once from outside, all five runs finish. For the same reason, a batch that contains runs
+of a killed *command* also executes its runs one by one.
 
-The thread also acts on the worker's heartbeats. Runs behind a slow run go back to the schedule. If
-a run is stuck in a step beyond its time limit, it fails, and its worker is killed.
+The thread also acts on the worker's heartbeats. Runs that are queued behind a slow run return to
+the schedule. If a run is stuck in one step beyond its time limit, the run fails and its worker is
+killed.
 """
 
 from __future__ import annotations
@@ -72,10 +74,10 @@ COMPILING = (
 
 
 def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
-    """Execute a batch's runs and commit their segments; return what was done for each run.
+    """Execute a batch's runs, commit their segments, and return each run's execution by key.
 
-    Runs that another command has finished or is simulating go to `context.shared`, and runs that the
-    worker has given up go to `context.returned`. Neither kind is in the result.
+    Runs that another command has finished or is simulating go to `context.shared`, and runs that
+    the worker has returned go to `context.returned`. The result includes neither.
     """
     if batch.witness is not None and context.followers and context.warm_ups:
         verdict = check_warm_up(batch.witness, context.warm_ups, context)
@@ -99,20 +101,20 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
             context.session.listener.warn(text)
             time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
     LOG.info("batch %d ends: %d runs", batch.index, len(batch.specs))
-    distinct: dict[Execution, Execution] = {}  # they are kept, so equal ones share an object
-    return {key: distinct.setdefault(each, each) for key, each in work.done.items()}
+    distinct: dict[Execution, Execution] = {}  # share equal objects, to save memory
+    return {key: distinct.setdefault(execution, execution) for key, execution in work.done.items()}
 
 
 class _Work:
-    """The runs of a batch: which of them a worker gets, from where, and what happens if it dies."""
+    """Executes the runs of one batch: claims them, finds their checkpoints, and handles crashes."""
 
     def __init__(self, batch: Batch, context: BatchContext, log: Log) -> None:
         self._segments = BatchSegments(batch, context)
         self._claims = self._segments.claims
         self.done = self._segments.done
         self.one_by_one = False
-        """Whether each run is executed alone, to find the one that kills its process."""
-        self._death: str | None = None
+        """Whether each run is executed alone, to find out which run crashes the worker."""
+        self._cause_of_death: str | None = None
         """Why the last worker died."""
         self._index = batch.index
         self._context = context
@@ -122,63 +124,65 @@ class _Work:
         self._heartbeat: Heartbeat | None = None
         self._session = context.session
         self._ledger = context.session.ledger
-        self._left: set[str] = set()
-        """The runs that other commands or batches take care of."""
+        self._handed_over: set[str] = set()
+        """The keys of the runs that are left to other commands or batches."""
 
     def is_over(self, run_key: str) -> bool:
-        """Return whether a run has its result, has failed, or is left to another batch or command."""
-        return run_key in self._left or (run_key in self.done and self.done[run_key].is_over)
+        """Return whether a run has finished, has failed, or is left to another batch or command."""
+        return run_key in self._handed_over or (run_key in self.done and self.done[run_key].is_over)
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
-        """Execute runs until they are over, their worker dies, or they must run one by one."""
+        """Execute runs until they end, their worker dies, or they must be executed one by one."""
         specs = [spec for spec in specs if not self.is_over(spec.run_key)]
         standing = self._ledger.claim(self._session.name, specs)
         claims = {claim.run_key: claim for claim in standing.claims}
         self._segments.begin_try(standing.claims)
-        self._left |= {spec.run_key for spec in specs} - claims.keys()
+        self._handed_over |= {spec.run_key for spec in specs} - claims.keys()
         self._context.shared.add(standing)
         specs = standing.free
-        # An earlier command has died with these runs. One of them may have killed it.
+        # An earlier command died while it was executing these runs. One of them may be the cause.
         if len(specs) > 1 and any(claim.was_abandoned for claim in claims.values()):
             self.one_by_one = True
             return
-        if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
+        if not specs or (len(specs) == 1 and self._fail_if_out_of_tries(specs[0])):
             return
-        jobs = [self._job(spec) for spec in specs]
+        jobs = [self._prepare_job(spec) for spec in specs]
         with (
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
             closing(self._segments),
-            closing(self._context.executor.follow(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
+            closing(
+                self._context.executor.follow(jobs, partial(self._record_placement, placed))
+            ) as items,  # type: ignore[type-var]
         ):
             try:
                 for item in items:
                     if not isinstance(item, Heartbeat):
-                        self._take(item, trace)
-                    elif not self._hear(item):
+                        self._handle_item(item, trace)
+                    elif not self._handle_heartbeat(item):
                         break  # closing `items` kills the worker
                     if self._context.stopping.is_set():
                         raise Interrupted("the experiment was stopped")
                 self._segments.await_written()
             except BaseException as error:
                 if isinstance(error, WorkerDied):
-                    self._death = str(error)
+                    self._cause_of_death = str(error)
                 self._segments.settle()
                 if self._context.stopping.is_set() or isinstance(error, ServiceUnavailable):
-                    self._release()
+                    self._release_claims()
                 raise
             finally:
                 self._context.workload.leave(self._index)
 
-    def _placed(self, placed: Callable[[WorkerId], None], worker: WorkerId) -> None:
+    def _record_placement(self, placed: Callable[[WorkerId], None], worker: WorkerId) -> None:
         placed(worker)
         self._place = f"{worker.node} (worker {worker.pid})"
         sent = self._segments.senders
         runs = [(self._specs[key], self.done[key].resumed_from_step) for key in sent]
         self._context.workload.place(self._index, self._place, runs, worker.pid)
 
-    def _hear(self, heartbeat: Heartbeat) -> bool:
-        """Take a worker's report, and return whether the worker may go on."""
+    def _handle_heartbeat(self, heartbeat: Heartbeat) -> bool:
+        """Process a worker's heartbeat, and return whether the worker may continue."""
         context = self._context
         key = heartbeat.run_key
         self._heartbeat = heartbeat
@@ -187,9 +191,10 @@ class _Work:
             self._session.note(COMPILING)
         self._segments.count_written()
         if heartbeat.seconds >= SLOW_SECONDS and not context.executor.dies_with_driver:
-            # When runs are tried one by one, the worker does not know of those that wait here.
+            # When runs are tried one by one, the worker does not know about the runs that are still
+            # waiting in this batch.
             unsent = [other for other in self._specs if other not in self._segments.senders]
-            self._return([*heartbeat.returned, *unsent])
+            self._return_runs([*heartbeat.returned, *unsent])
         if self.is_over(key):
             return True
         context.unfinished.hear(heartbeat)
@@ -199,21 +204,21 @@ class _Work:
         step = heartbeat.look.step
         error = RunTimeout(run=key[:12], limit=f"{spec.max_seconds:g}", step=step, steps=spec.steps)
         self._fail(run_error(key, error, Evidence(step, heartbeat.look.stack()), heartbeat.seconds))
-        self._return(list(self._specs))
+        self._return_runs(list(self._specs))
         return False
 
-    def _return(self, run_keys: Sequence[str]) -> None:
-        """Leave runs that have not begun to other batches."""
+    def _return_runs(self, run_keys: Sequence[str]) -> None:
+        """Release runs that have not begun, so that other batches can execute them."""
         returned = [key for key in run_keys if not self.is_over(key)]
         for key in returned:
             self._ledger.release_claim(self._claims[key])
             self.done.pop(key, None)
-            self._left.add(key)
+            self._handed_over.add(key)
         self._context.returned.extend([self._specs[key] for key in returned])
 
-    def _take(self, item: Segment | RunError | Attachment | FilePart, trace: object) -> None:
+    def _handle_item(self, item: Segment | RunError | Attachment | FilePart, trace: object) -> None:
         if isinstance(item, Attachment):
-            self._keep(item)
+            self._save_profile(item)
         elif isinstance(item, FilePart):
             self._segments.receive(item)
         elif isinstance(item, RunError):
@@ -221,30 +226,31 @@ class _Work:
         else:
             self._segments.store(item, trace)
 
-    def _has_killed(self, spec: RunSpec) -> bool:
-        """Fail a run if its process has died too often, and return whether it has.
+    def _fail_if_out_of_tries(self, spec: RunSpec) -> bool:
+        """Fail a run if its process has died too often, and return whether the run was failed.
 
-        If only the ledger tells of the deaths, whole commands have died, perhaps for another reason.
-        The run then gets twice as many tries, unless it is simulated in the driver itself.
+        If this batch has not seen a worker die, the deaths in the ledger are those of entire
+        commands, which may have had another cause. The run then gets twice as many tries, unless it
+        is simulated in the driver itself.
         """
         claim = self._claims[spec.run_key]
         attempts = self._session.config.limits.attempts
-        was_seen = self._death is not None or self._context.executor.dies_with_driver
+        was_seen = self._cause_of_death is not None or self._context.executor.dies_with_driver
         if claim.tries <= (attempts if was_seen else 2 * attempts):
             return False
-        why = self._death or "the process that executed it died"
-        why += f" ({claim.tries - 1} times at step {claim.steps})"
-        last = self._heartbeat
+        reason = self._cause_of_death or "the process that executed it died"
+        reason += f" ({claim.tries - 1} times at step {claim.steps})"
+        heartbeat = self._heartbeat
         step = claim.steps
         seconds = 0.0
-        if last is not None and last.run_key == spec.run_key:
-            step = last.look.step
-            seconds = last.seconds
-        self._fail(RunError(spec.run_key, why, "", Evidence(step), seconds))
+        if heartbeat is not None and heartbeat.run_key == spec.run_key:
+            step = heartbeat.look.step
+            seconds = heartbeat.seconds
+        self._fail(RunError(spec.run_key, reason, "", Evidence(step), seconds))
         return True
 
-    def _job(self, spec: RunSpec) -> Job:
-        """Return a run with the checkpoint from which it starts, if there is one."""
+    def _prepare_job(self, spec: RunSpec) -> Job:
+        """Return a run together with the checkpoint from which it starts, if there is one."""
         claim = self._claims[spec.run_key]
         start = 0
         head = None
@@ -260,7 +266,7 @@ class _Work:
                 start, head, checkpoint = load_checkpoint(
                     spec.model, claim, session.checkpoints, self._log, session.listener.warn
                 )
-        if start != claim.steps:  # stored steps are never written again
+        if start != claim.steps:  # stored steps are never overwritten
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
             session.listener.went_back(spec.run_key, start)
         warm_up: Segment | None = None
@@ -270,18 +276,18 @@ class _Work:
             if branch is not None:
                 warm_up, checkpoint = branch
             first_own_step = start if warm_up is None else warm_up.next_step
-            # This run will store no warm-up, so the runs that wait for it need wait no longer.
+            # This run will not store a warm-up, so its followers can stop waiting for it.
             if refusal is not None or first_own_step >= (claim.warm_up_end or 0):
                 self._context.warmed_up.append(spec.run_key)
         self._segments.expect(spec.run_key, start, warm_up)
-        # The profiler itself may be what has killed the worker.
-        profile = spec.profile if self._death is None else "off"
+        # The profiler itself may have crashed the worker.
+        profile = spec.profile if self._cause_of_death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
             spec = replace(spec, detail=claim.detail, profile=profile)
         return spec, checkpoint
 
-    def _keep(self, file: Attachment) -> None:
-        """Save a worker's profile. A failure does not affect the run."""
+    def _save_profile(self, file: Attachment) -> None:
+        """Save a worker's profile. A failure to save it does not affect the run."""
         try:
             write_whole(
                 self._session.folder / "profiles" / file.run_key[:12] / file.name, file.content
@@ -309,8 +315,8 @@ class _Work:
         self._session.telemetry.ended(message)
         self._session.listener.ended(claim.run_key, message)
 
-    def _release(self) -> None:
-        """Give up the runs that are not over, so that stopping them counts as no failed try."""
+    def _release_claims(self) -> None:
+        """Release the unfinished runs, so that stopping them does not count as a failed try."""
         for claim in self._claims.values():
             if not self.is_over(claim.run_key):
                 with suppress(OwnershipLost):
@@ -324,7 +330,18 @@ def load_checkpoint(
     log: Log,
     warn: Callable[[str], None] = lambda _: None,
 ) -> tuple[int, str | None, bytes | None]:
-    """Return step, hash and bytes of a run's newest checkpoint that passes all checks, or else step 0."""
+    """Load the newest checkpoint of a run that passes all checks.
+
+    Args:
+        model: The run's model.
+        claim: The claim on the run, which lists its checkpoints, newest first.
+        folder: The workspace's checkpoint folder.
+        log: Receives a warning for each unusable checkpoint.
+        warn: Called with a warning for the user if the run has checkpoints, but none is usable.
+
+    Returns:
+        The checkpoint's step, ledger head and content, or `(0, None, None)` if none is usable.
+    """
     for stored in claim.checkpoints:
         try:
             content = verified(folder.read(stored), claim.run_key, model, stored.name)
@@ -336,5 +353,5 @@ def load_checkpoint(
                 log.warning("%s; the run is simulated again from step 0", error)
                 warn(f"run {claim.run_key[:12]} starts over: {error}")
             else:
-                log.warning("%s; the one before it is used", error)
+                log.warning("%s; the previous checkpoint is used", error)
     return 0, None, None

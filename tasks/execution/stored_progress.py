@@ -1,4 +1,4 @@
-"""How far the runs of a round have come before it is simulated."""
+"""Read how far the runs of a round have progressed, before the round is simulated."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from quorumlab.tasks.session import Session
 
 @dataclass
 class StoredProgress:
-    """What the ledger has of a round. It keeps nothing for a run that has its result."""
+    """The stored progress of a round. It holds no per-run data for finished runs."""
 
     missing: PlannedRuns
     """The runs without a result."""
@@ -29,22 +29,22 @@ class StoredProgress:
 
 
 def announce_round(session: Session, plan: Plan) -> StoredProgress:
-    """Read how far a round has come, and tell the session's listener and telemetry."""
+    """Read a round's stored progress, and report it to the session's listener and telemetry."""
     ledger = session.ledger
-    found = StoredProgress(plan.runs)
+    progress = StoredProgress(plan.runs)
     may_resume = getattr(session.config, "checkpoints", None) is not False
     conditions: list[ColumnElement[bool]] = [HAS_BEGUN]
     if (replicates := plan.replicates) is not None:
         conditions.append(LINKS.replicate.between(replicates.start, replicates.stop - 1))
     finished: dict[str, int] = {}
     for rows in parts_of(each_run(ledger, session.name, *conditions)):
-        found.has_checked_seed |= any("reproducible" in row.details for row in rows)
-        found.is_untouched &= all(row.state == State.PLANNED for row in rows)
+        progress.has_checked_seed |= any("reproducible" in row.details for row in rows)
+        progress.is_untouched &= all(row.state == State.PLANNED for row in rows)
         finished |= kept_steps(ledger, [row for row in rows if row.has_result])
         if may_resume:
             unfinished = [row for row in rows if not row.has_result]
-            found.resumed_steps |= kept_steps(ledger, unfinished, session.checkpoints)
-    found.missing = plan.runs.without(finished)
+            progress.resumed_steps |= kept_steps(ledger, unfinished, session.checkpoints)
+    progress.missing = plan.runs.without(finished)
     session.telemetry.planned(plan.n_in_all or len(plan.runs))
-    session.listener.planned(plan, finished | found.resumed_steps)
-    return found
+    session.listener.planned(plan, finished | progress.resumed_steps)
+    return progress

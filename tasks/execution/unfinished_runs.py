@@ -1,4 +1,7 @@
-"""Keep what runs without a result have printed and written. If that fails, the runs go on."""
+"""Store the printed output and the files of runs that are executing or have failed.
+
+If storing fails, the runs continue.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,10 @@ from quorumlab.tasks.session import Session
 
 
 class UnfinishedRuns:
-    """Writes what `status` and `logs` read. Batches use it from their threads."""
+    """Writes the files that `quorumlab status` and `quorumlab logs` read.
+
+    Batches use it from their threads.
+    """
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -25,12 +31,12 @@ class UnfinishedRuns:
         self._has_warned = False
 
     def show(self, activity: Activity | None) -> None:
-        """Replace the experiment's activity, or remove it."""
+        """Write the experiment's current activity, or remove it if `activity` is None."""
         with self._writing():
             self._files.write(self._session.name, activity)
 
     def hear(self, heartbeat: Heartbeat) -> None:
-        """Keep a run's new output, and pass on its stack if `logs` asks for it."""
+        """Store a run's new output, and write its stack if `quorumlab logs` has requested it."""
         printed = heartbeat.look.printed
         key = heartbeat.run_key
         with self._writing():
@@ -40,7 +46,15 @@ class UnfinishedRuns:
             self._files.answer(heartbeat.run_keys, heartbeat.look.stack)
 
     def keep_failure(self, claim: Claim, error: RunError, place: str) -> None:
-        """Store a failed run's files. If its worker has died, the output so far is all that is left."""
+        """Store the files of a failed run.
+
+        If the run's worker has died, only the output that was received so far is available.
+
+        Args:
+            claim: This command's claim on the run.
+            error: The run's error, with its files.
+            place: The host and worker on which the run failed, or an empty string if unknown.
+        """
         files = dict(error.evidence.files)
         if PRINTED not in files and (printed := self._files.output(claim.run_key)):
             files[PRINTED] = printed
@@ -51,15 +65,15 @@ class UnfinishedRuns:
             where += f", at step {error.evidence.step:,} of {claim.horizon:,}"
         files[FAILURE] = f"{where}\n{error.message}\n".encode(errors="replace")
         with self._writing():
-            stored = RunFiles(self._session.workspace.folder)
-            of_others = self._session.ledger.errors_of_others(claim)
-            stored.keep_failure(
-                claim.run_key, claim.horizon, claim.attempt, files, error.message, of_others
+            run_files = RunFiles(self._session.workspace.folder)
+            other_errors = self._session.ledger.errors_of_others(claim)
+            run_files.keep_failure(
+                claim.run_key, claim.horizon, claim.attempt, files, error.message, other_errors
             )
             self.forget(claim.run_key)
 
     def forget(self, run_key: str) -> None:
-        """Remove the output so far of a run that has its own files now."""
+        """Remove the partial output of a run whose final files are now stored."""
         if run_key in self._with_output:
             self._with_output.discard(run_key)
             self._files.output_file(run_key).unlink(missing_ok=True)

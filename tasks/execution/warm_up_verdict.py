@@ -1,4 +1,4 @@
-"""What the check of a saved warm-up can find (`check_warm_up.py`), and its warnings."""
+"""The possible results of checking a saved warm-up (`check_warm_up.py`), and their warnings."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ class Finding(Enum):
     """What the check of one witness has shown."""
 
     CONFIRMED = auto()
-    """The run agrees, and its policy has an effect."""
+    """The repeated run matches the stored run, and its policy has an effect."""
     NO_EFFECT = auto()
-    """The run agrees, but it gives the same without its intervention."""
+    """The repeated run matches, but has the same results without its intervention."""
     NO_WARM_UP = auto()
-    """The witness has no saved warm-up, for example because its model has ended before."""
+    """The witness has no saved warm-up, for example because its model has ended earlier."""
     DIFFERS = auto()
-    """The run does not agree, or fails."""
+    """The repeated run differs from the stored run, or fails."""
     UNUSABLE = auto()
     """The run could not start from the warm-up."""
 
@@ -40,4 +40,4 @@ class Verdict:
 
     finding: Finding
     warnings: tuple[Any, ...] = ()
-    """In the form in which the details of a run store them."""
+    """The warnings, in the JSON form in which a run's details store them."""

@@ -1,8 +1,10 @@
-"""A worker of `executor=processes`: simulates jobs and streams the results back.
+"""A worker of `executor=processes`, which simulates jobs and streams the results back.
 
-The driver may send functions that prepare the worker. Then it sends its log and variables, and lists
-of jobs. The worker sends each result, and `None` when the jobs are done.
-It waits while the socket is full, and exits as soon as the socket closes.
+The driver may first send setup functions for the worker to call. It then sends the log target and
+the environment variables, followed by lists of jobs. The worker sends each result, and `None` after
+the last result of a list. The worker blocks while the socket's buffer is full, and exits as soon as
+the socket closes.
+
 Keep the imports few, so that workers stay small and start fast.
 """
 
@@ -42,13 +44,13 @@ def main() -> None:
 
 
 def _serve(driver: Connection) -> None:
-    gc.freeze()  # the imported modules stay
+    gc.freeze()  # the imported modules are never freed, so the garbage collector can skip them
     jobs = queue.SimpleQueue[list[Any]]()
     threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
-    sending = threading.Lock()
+    send_lock = threading.Lock()
 
     def send(item: object) -> None:
-        with sending:
+        with send_lock:
             driver.send(item)
 
     while True:
@@ -58,9 +60,9 @@ def _serve(driver: Connection) -> None:
         with sending_heartbeats(watch, send):
             for result in simulate_with_profilers(batch, watch=watch):
                 send(result)
-                del result  # it may be large
+                del result  # the result may be large
         driver.send(None)
-        del batch  # its checkpoints may be large
+        del batch  # the batch's checkpoints may be large
 
 
 def _listen(driver: Connection, jobs: queue.SimpleQueue[list[Any]]) -> None:
@@ -72,7 +74,7 @@ def _listen(driver: Connection, jobs: queue.SimpleQueue[list[Any]]) -> None:
 
 
 def _exit(error: Exception) -> None:
-    """End the process at once, and quietly if the driver is gone."""
+    """Exit the process immediately. Print the traceback unless the driver is gone."""
     if isinstance(error, EOFError | OSError):
         os._exit(0)
     traceback.print_exception(error)
