@@ -14,21 +14,21 @@ from quorumlab.flows.cli.completion import complete
 
 
 class Commands(TyperGroup):
-    """Commands whose help shows no type for a flag, since it takes no value."""
+    """Commands whose help shows no type for a flag, since a flag takes no value."""
 
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
         for command in (self, *self.commands.values()):
-            for each in command.get_params(typer.Context(command, **command.context_settings)):
-                if isinstance(each, TyperOption) and each.is_flag:
-                    each.metavar = ""
+            for option in command.get_params(typer.Context(command, **command.context_settings)):
+                if isinstance(option, TyperOption) and option.is_flag:
+                    option.metavar = ""
 
 
 app = typer.Typer(
     cls=Commands,
     name="quorumlab",
-    help="Run simulations in batches and find out which design is better.",
-    epilog="Start with [bold]quorumlab run +study=quickstart[/].\n\n"
+    help="Run your simulation with many settings and seeds, and see how the results depend on them.",
+    epilog="To start: [bold]quorumlab run -m --model shop.py:simulate parameters.tills=1,2,3[/]\n\n"
     "Add --debug to any command to see the traceback of an error.\n\n"
     'Tab completion in bash: eval "$(quorumlab -sc install=bash)"',
     no_args_is_help=True,

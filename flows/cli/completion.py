@@ -11,6 +11,7 @@ import typer
 TAKE_OVERRIDES = ("run", "optimise", "calibrate", "profile")
 OVERRIDE = re.compile(r"\+?\w+=[\w-]+")
 """Matches the choice of a group, which determines the keys that can follow."""
+PLAIN_WORD = re.compile(r"[\w+=./-]+")
 
 
 def complete(context: typer.Context, request: str | None) -> None:
@@ -26,11 +27,26 @@ def complete(context: typer.Context, request: str | None) -> None:
         print(*group.commands)
     elif word.startswith("-") and name in group.commands:
         print(*(option for param in group.commands[name].params for option in param.opts))
+    elif name in TAKE_OVERRIDES and (suggestions := _suggest_for_model(before[2:], word)):
+        # Bash expands the suggestions, so a name with other characters could run a command.
+        print(*filter(PLAIN_WORD.fullmatch, suggestions))
     elif name in TAKE_OVERRIDES:
         # Hydra cannot parse the command, its options, or the lists of a sweep.
         os.environ["COMP_LINE"] = " ".join(["quorumlab", *filter(OVERRIDE.fullmatch, before), word])
         _ask_hydra(request)
     raise typer.Exit
+
+
+def _suggest_for_model(words: list[str], word: str) -> list[str]:
+    """Return the parameters or studies of the user's model, which Hydra does not know."""
+    if not word.startswith(("parameters.", "+study=")):
+        return []
+    from quorumlab.flows.cli.model_help import offer_for
+
+    offer = offer_for([typed.strip("'\"") for typed in words])
+    if word.startswith("parameters."):
+        return [f"{key}=" for key in offer.parameters]
+    return [f"+study={name}" for name in offer.groups["study"] if offer.has_users_model]
 
 
 def _ask_hydra(request: str) -> None:

@@ -8,13 +8,11 @@ from typing import Annotated, Any
 
 import typer
 from rich.console import Console
-from rich.panel import Panel
-from rich.table import Table
 from typer import Argument, Option
 from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
-from quorumlab.flows.config.search_path import CONF, groups, searching
+from quorumlab.flows.config.search_path import searching
 from quorumlab.sim_core.errors import UserError
 
 PASSED_TO_HYDRA = (
@@ -29,6 +27,7 @@ PASSED_TO_HYDRA = (
     "-sc",
 )
 
+ARGUMENTS = "quorumlab.arguments"
 PANEL = "Experiments"
 OVERRIDES = "[OPTIONS] [KEY=VALUE]..."
 ModelOption = Annotated[
@@ -60,21 +59,19 @@ ConfigDirOption = Annotated[
 
 
 class RunCommand(TyperCommand):
-    """A command whose help also lists the configuration groups."""
+    """A command whose help also lists the model's parameters and the configuration groups."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Remember the arguments, because the help is printed before they are parsed."""
+        ctx.meta[ARGUMENTS] = list(args)
+        return super().parse_args(ctx, args)
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
-        """Print the usual help, then the choices of each group."""
+        """Print the usual help, and then the keys that the command can set."""
         super().format_help(ctx, formatter)
-        from quorumlab.flows.config.overrides import choices_of
+        from quorumlab.flows.cli.model_help import offer_for, print_offer
 
-        grid = Table.grid(padding=(0, 2, 0, 0))
-        grid.add_column(style="bold cyan")
-        for group in groups():
-            is_added = group == "study" or not (CONF / group).is_dir()
-            grid.add_row(f"+{group}=" if is_added else f"{group}=", ", ".join(choices_of(group)))
-        Console(highlight=False).print(
-            Panel(grid, title="Choices", title_align="left", border_style="dim")
-        )
+        print_offer(offer_for(ctx.meta.get(ARGUMENTS, [])), Console(highlight=False))
 
 
 @app.command(
@@ -89,32 +86,33 @@ class RunCommand(TyperCommand):
 )
 def run(
     context: typer.Context,
+    model: ModelOption = None,
     multirun: Annotated[
         bool, Option("--multirun", "-m", help="Run every combination of KEY=A,B lists.")
     ] = False,
     dry_run: Annotated[
         bool, Option("--dry-run", help="Only estimate time, memory and disk.")
     ] = False,
-    model: ModelOption = None,
     python: PythonOption = None,
     workspace: ResultsOption = None,
     config_name: ConfigNameOption = "config",
     config_path: ConfigPathOption = None,
     config_dir: ConfigDirOption = None,
     watch: Annotated[
-        bool, Option("--watch", help="Stay, and run again whenever you save a file that it uses.")
+        bool,
+        Option("--watch", help="Keep running, and repeat the experiment when its files change."),
     ] = False,
 ) -> None:
     """Run an experiment, or a sweep with -m [bold]KEY=A,B[/].
 
     Finished runs are reused, so repeat a command to resume or extend it.
 
-    quorumlab run +study=quickstart
-    quorumlab run -m adversary=colluder adversary.share=0,0.2,0.4
-    quorumlab run -m --model model.py:simulate parameters.rate=1,2
+    quorumlab run -m --model shop.py:simulate parameters.tills=1,2,3
+    quorumlab run +study=NAME  (runs conf/study/NAME.yaml)
 
     Common keys: experiment.name, experiment.replicates, simulation.steps.
     Add [bold]--cfg job[/] to print all keys with their values.
+    With [bold]--model[/], this help lists the model's parameters.
     """
     context.with_resource(searching(config_path, config_dir))
     overrides = _overrides(context, model, python, workspace)
@@ -159,7 +157,10 @@ def run(
 
 
 def _import_shared_libraries() -> None:
-    """Call it before any other late import. `--help` and Windows must do without this module."""
+    """Import the libraries that child processes share. Call this before any other late import.
+
+    The import is late because `--help` should be quick, and Windows cannot import that module.
+    """
     from quorumlab.flows.head_start import import_shared_libraries
 
     import_shared_libraries()
@@ -168,7 +169,7 @@ def _import_shared_libraries() -> None:
 def _overrides(
     context: typer.Context, model: str | None, python: Path | None, workspace: Path | None
 ) -> list[str]:
-    """Return the KEY=VALUE words of a command, and those that its options stand for."""
+    """Return a command's KEY=VALUE arguments, with its options converted to the same form."""
     from quorumlab.flows.config.overrides import choose_model
 
     folder = [] if workspace is None else [f"workspace={workspace}"]
@@ -270,7 +271,7 @@ def resume(
     ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Continue or extend an experiment, with the files that it began with.
+    """Continue or extend an experiment, with the stored version of your files.
 
     quorumlab resume steady experiment.replicates=20
     """
@@ -309,7 +310,7 @@ def logs(
     run: Annotated[str, Argument(help="Run ID, as shown by quorumlab status.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Show what one run printed, and where it failed or stands."""
+    """Show a run's output, and its traceback or current stack."""
     from quorumlab.flows.cli.commands.logs import show_logs
 
     show_logs(workspace, run, Console(highlight=False))

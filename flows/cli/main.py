@@ -32,7 +32,7 @@ from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 from quorumlab.sim_core.system.machine.operating_system import STOP_SIGNALS, expect_unix
 
 MODULES = (experiments, job, project, results, plot, speed, services)
-"""Importing them adds their commands."""
+"""Importing these modules registers their commands."""
 app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
 
 
@@ -54,7 +54,7 @@ def main() -> None:
         if exit_code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except typer.TyperException as error:
-        usage: Any = error  # all of them can show themselves
+        usage: Any = error  # each of these exceptions has the method `show`
         usage.show()
         leave(usage.exit_code)
     except (QuorumlabError, KeyboardInterrupt, typer.Abort) as error:
@@ -64,8 +64,8 @@ def main() -> None:
         label = (
             "interrupted" if is_stopped else "failed" if isinstance(error, RunFailed) else "error"
         )
-        told = error.for_command(arguments) if isinstance(error, QuorumlabError) else error
-        text = str(told) or str(Interrupted())
+        reported = error.for_command(arguments) if isinstance(error, QuorumlabError) else error
+        text = str(reported) or str(Interrupted())
         show_error(f"quorumlab: {label}: {text}")
         leave(error.exit_code if isinstance(error, QuorumlabError) else Interrupted.exit_code)
     except Exception as error:  # noqa: BLE001 - from a library, or a bug
@@ -77,16 +77,16 @@ def main() -> None:
 
 
 def expect_system(arguments: list[str]) -> None:
-    """Refuse a command that cannot work on this system, before it imports what is missing there.
+    """Refuse a command that cannot work on this system, before a missing module is imported.
 
-    `compare` checks for itself, because that depends on what it compares.
+    `compare` makes this check later, because only some of its inputs need a Unix system.
     """
     if arguments and arguments[0] not in ("compare", "--version") and "--help" not in arguments:
         expect_unix(f"`quorumlab {arguments[0]}`")
 
 
 def stop(_: int, frame: FrameType | None) -> None:
-    """End the command so that it can be resumed; a second Ctrl-C does not wait for that."""
+    """Stop the command so that its experiment can be resumed. A second Ctrl-C exits at once."""
     if any(call.f_code is repeat_lost_stop.__code__ for call, _ in traceback.walk_stack(frame)):
         interrupt_soon()  # Python discards the exceptions of that hook too
         return

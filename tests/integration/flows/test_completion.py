@@ -9,6 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+
 SCRIPT = """
 eval "$(quorumlab -sc install=bash)"
 complete -p quorumlab > /dev/null || exit 1
@@ -35,3 +38,46 @@ def test_commands_options_choices_and_keys_are_completed(tmp_path: Path) -> None
     command = ["bash", "-c", SCRIPT, "bash", *EXPECTED]
     done = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
     assert (done.stdout.splitlines(), done.stderr) == (list(EXPECTED.values()), "")
+
+
+SHOP = """
+def shop(tills=1, speed=1.5, seed=0):
+    return {"wait": 30 / (tills * speed) + seed % 3}
+"""
+
+
+@pytest.fixture
+def _shop(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write({"shop.py": SHOP})
+
+
+def suggestions(line, monkeypatch):
+    monkeypatch.setenv("COMP_LINE", line)
+    return call("--shell-completion", "query=bash").out.split()
+
+
+@pytest.mark.usefixtures("_shop")
+def test_project_offers_its_parameters_and_studies_in_place_of_the_network(monkeypatch):
+    assert call("init", "--model", "shop.py:shop").code == 0
+    files = set(Path().rglob("*"))
+    shown = call("run", "--help").out
+    assert all(word in shown for word in ("parameters.tills=1", "parameters.speed=1.5", "example"))
+    assert not any(word in shown for word in ("adversary=", "quickstart"))
+    assert "adversary=" in call("run", "model=network", "--help").out
+    assert suggestions("quorumlab run -m parameters.t", monkeypatch) == [
+        "parameters.tills=",
+        "parameters.speed=",
+    ]
+    assert suggestions("quorumlab run +study=", monkeypatch) == ["+study=example"]
+    assert set(Path().rglob("*")) == files
+
+
+@pytest.mark.usefixtures("_shop")
+def test_help_describes_the_named_model_or_says_why_it_cannot(monkeypatch):
+    assert "parameters.tills=1" in call("run", "--model", "shop.py:shop", "--help").out
+    line = "quorumlab run --model 'shop.py:shop' parameters.tills=1,2 parameters."
+    assert "parameters.speed=" in suggestions(line, monkeypatch)
+    write({"shop.py": "import no_such_library"})
+    done = call("run", "--help", "--model", "shop.py:shop", columns=300)
+    assert (done.code, "They are not known" in done.out) == (0, True)
