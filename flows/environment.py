@@ -1,7 +1,8 @@
-"""The environment that this program needs, whatever a shell, a notebook or a scheduler has set.
+"""Prepare the process and its environment variables, wherever quorumlab was started from.
 
 Settings of Prefect, Ray, MLflow and Great Expectations are set before these libraries are imported, unless
-the user has set them. Child processes inherit them.
+the user has set them. Child processes inherit these settings. `callers_environment.py` removes them
+again when a Python call ends.
 """
 
 from __future__ import annotations
@@ -49,7 +50,10 @@ SETTINGS = {
     "RAY_worker_niceness": "0",  # `executor.nice` decides
 }
 TABLES_FOLDER = "QUORUMLAB_TABLES"
-"""Where the processes of the built-in model share parsed data. Its settings are slow to import."""
+"""The variable that names the folder in which the built-in model's processes share parsed data.
+
+The name is repeated here, because the model's settings are slow to import.
+"""
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
 """Set when Prefect's server is down: waiting for it would delay the end of this process by minutes."""
@@ -70,8 +74,8 @@ class Output(io.FileIO):
             was_complete = self._is_complete
             self._is_complete = False
             if was_complete and error.errno != errno.EPIPE and self.fileno() == 1:
-                # A progress display leads `sys.stderr` into the stream that is being written.
-                with suppress(OSError):  # both are gone
+                # A progress display redirects `sys.stderr` to the stream that has just failed.
+                with suppress(OSError):  # stderr has failed too
                     os.write(2, f"quorumlab: warning: output is lost: {error.strerror}\n".encode())
             _discard_if_gone(self, error)
             return memoryview(content).nbytes
@@ -94,7 +98,7 @@ class CallersOutput:
         return len(text)
 
     def flush(self) -> None:
-        """Write out what the caller has left in the stream."""
+        """Flush the caller's buffered output."""
         self.write("")
 
     def __getattr__(self, name: str) -> Any:
@@ -138,7 +142,7 @@ def prepare_process() -> None:
     correct_inherited_settings()
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its idle threads spin, and workers wait
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
-    # SQLite gives up the interpreter for each row, and a busy thread keeps it for this long.
+    # SQLite releases the GIL for each row, and a busy thread then holds the GIL for this long.
     sys.setswitchinterval(0.0005)
 
 
@@ -175,7 +179,7 @@ def api_url(address: str) -> str:
 
 
 def prepare_environment(workspace: Path) -> None:
-    """Configure the libraries."""
+    """Set the environment variables that configure Prefect, Ray, MLflow and Great Expectations."""
     correct_inherited_settings()
     for name, value in SETTINGS.items():
         os.environ.setdefault(name, value)

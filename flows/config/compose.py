@@ -16,7 +16,6 @@ seconds and raise the model's errors. The planning cache lets all points share o
 from __future__ import annotations
 
 import itertools
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -60,6 +59,7 @@ from quorumlab.sim_core.ledger.snapshot import accepting_snapshot
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import expect_known, shortened
 from quorumlab.sim_core.user_models.variables import ENV_SET
 
@@ -197,7 +197,7 @@ def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
     drawn = config.drawn_keys
     for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
         text = f"{shortened(word)} has no effect, because this key is drawn"
-        print(f"quorumlab: warning: {text}", file=sys.stderr)
+        warn_early(text)
 
 
 @accepting_snapshot()
@@ -265,7 +265,7 @@ def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) 
             text = (
                 f"{shortened(word)} has no effect, because every point of the study sets this key"
             )
-            print(f"quorumlab: warning: {text}", file=sys.stderr)
+            warn_early(text)
 
 
 def _expand_sweeps(

@@ -23,7 +23,6 @@ never repeated for them.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -37,6 +36,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, factors_in, note_functions
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY
 
@@ -87,7 +87,7 @@ def say_if_only_offered(config: ExperimentConfig, points: Sequence[Point] = ()) 
     is_used = getattr(config, SECTION, None) or any(point.settings.get(SECTION) for point in points)
     if steps and not is_used:
         text = f"the intervention in the model's file is not applied. To apply it, set {SECTION}.{STEP}={steps[0]}"
-        print(f"quorumlab: {text}", file=sys.stderr)
+        note_early(text)
 
 
 def _offered_steps() -> list[object]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -46,6 +45,7 @@ from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_
 from quorumlab.sim_core.runs.derived import INTERPOLATIONS, Values, is_within, part_at, sources_in
 from quorumlab.sim_core.runs.formulas import is_arithmetic
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 from quorumlab.sim_core.user_models.intervention import APPLY_KEY, SECTION, note_functions
@@ -247,7 +247,7 @@ def _drop_variable_named_intervention(
             "changes in mid-run. To end this warning, rename the variable. For an intervention, "
             f"give {referring_keys[0]} its value directly"
         )
-        warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+        warn = partial(warn_early, text)
         current_planning_cache().once(text, warn)
 
 

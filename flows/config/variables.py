@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -16,6 +15,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.user_models.settings import ExternalExperiment
 from quorumlab.sim_core.user_models.variables import (
     ENV_COPY,
@@ -101,7 +101,7 @@ def check_variables(
     else:
         return
     if warning:
-        print(f"quorumlab: warning: {warning}", file=sys.stderr)
+        warn_early(warning)
 
 
 def _refuse_chosen_later(config: ExperimentConfig, unresolved: Mapping[str, Any]) -> None:

@@ -12,11 +12,13 @@ import warnings
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ParamSpec
 
 from rich.console import Console
 
+from quorumlab.flows.callers_environment import borrowed_environment
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.overrides import override_value
@@ -34,6 +36,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
+from quorumlab.sim_core.text.early_warnings import python_call, take_warnings
 from quorumlab.sim_core.text.messages import shortened
 
 if TYPE_CHECKING:
@@ -43,9 +46,22 @@ if TYPE_CHECKING:
 __all__ = ["Results", "calibrate", "experiments", "load", "optimise", "run"]
 
 ModelArgument = str | Path | Callable[..., Any] | None
+P = ParamSpec("P")
+
+
+def _as_library_call(function: Callable[P, Results]) -> Callable[P, Results]:
+    """Let a function collect its warnings, and restore the caller's environment variables."""
+
+    @wraps(function)
+    def call(*arguments: P.args, **options: P.kwargs) -> Results:
+        with borrowed_environment(), python_call(quiet=bool(options.get("quiet"))):
+            return function(*arguments, **options)
+
+    return call
 
 
 @brief_errors()
+@_as_library_call
 def run(
     *overrides: str,
     points: Mapping[str, Sequence[str]] | None = None,
@@ -158,6 +174,7 @@ def run(
 
 
 @brief_errors()
+@_as_library_call
 def optimise(
     *overrides: str,
     metric: str | None = None,
@@ -237,6 +254,7 @@ def optimise(
 
 
 @brief_errors()
+@_as_library_call
 def calibrate(
     *overrides: str,
     data: Path | str | pd.DataFrame | None = None,
@@ -337,12 +355,15 @@ def _launch_and_load(
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
     logging.getLogger("ray.widgets.util").disabled = True  # Ray asks for widgets too
+    argument_warnings = [*argument_warnings, *take_warnings()]
     progress = NotebookProgress() if is_in_kernel() and not quiet else None
     if progress is not None:
         with closing(progress):
             for warning in argument_warnings:
                 progress.warn(warning)
             name, failure = launch_study(config, points, terminal=progress)
+            for warning in (later_warnings := take_warnings()):
+                progress.warn(warning)
             if failure is not None and not raise_on_failure:
                 progress.failed(str(failure))
     else:
@@ -351,11 +372,15 @@ def _launch_and_load(
         for warning in argument_warnings:
             show_warning(warning, console)
         name, failure = launch_study(config, points, console)
+        for warning in (later_warnings := take_warnings()):
+            show_warning(warning, console)
         if failure is not None and not raise_on_failure:
             console.print(str(failure), style="bold red", markup=False)
     if failure is not None and raise_on_failure:
         raise failure
-    call_warnings = tuple(filter(None, [*argument_warnings, store_passed_over(config)]))
+    call_warnings = tuple(
+        filter(None, [*argument_warnings, *later_warnings, store_passed_over(config)])
+    )
     results = replace(load(name, workspace=config.workspace), _of_the_call=call_warnings)
     results = BatchResults(**vars(results)) if has_rows else results
     if progress is not None:

@@ -23,7 +23,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import sys
 from collections import Counter
 from collections.abc import Iterator, KeysView, Mapping, Sequence, ValuesView
 from dataclasses import dataclass, field
@@ -39,6 +38,7 @@ import numpy as np
 from quorumlab.flows.config.given import Given
 from quorumlab.flows.config.sweeps import MAX_COMBINATIONS
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.early_warnings import warn_early
 from quorumlab.sim_core.text.infinity import as_literal
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.user_models.model_process.calling.arguments import REPLACE
@@ -149,7 +149,7 @@ class Parameters:
                 f"{name} has nan, so tables and charts show all its values as strings. "
                 "If the model allows it, use None for no value, or math.inf for no limit"
             )
-            print(f"quorumlab: warning: {text}", file=sys.stderr)
+            warn_early(text)
         labels = labels_of(values)
         self.choices[name] = dict(zip(labels, values, strict=True))
         return labels

@@ -13,11 +13,11 @@ nothing is printed, and the process is asked again after twice the time.
 from __future__ import annotations
 
 import re
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 
+from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.text.escaping import printable
 
 QUIET_SECONDS = 5.0
@@ -47,7 +47,7 @@ class SlowImport:
         place = own_line(self._stack(), self._root)
         if place is not None:
             self._due_seconds = float("inf")
-            print(f"quorumlab: importing the model is still at {place}\n{ADVICE}", file=sys.stderr)
+            note_early(f"importing the model is still at {place}\n{ADVICE}")
 
 
 def own_line(stack: str, root: Path) -> str | None:

@@ -1,11 +1,23 @@
-"""Batch experiments for simulations.
+"""Run a simulation with many settings and seeds, and see how the results depend on them.
 
-from quorumlab import run
+Example::
 
-done = run("simulation.nodes=50", points={"honest": [], "poisoned": ["adversary=poisoner"]})
-done.means["f1"]
+    import random
 
-This module also has what a plug-in model needs. The other public modules are `stages`,
+    import quorumlab
+
+
+    def shop(tills=1, seed=0):
+        return {"wait": random.Random(seed).expovariate(tills)}
+
+
+    results = quorumlab.run(model=shop, parameters={"tills": [1, 2, 3]})
+    results.means["wait"]
+
+`run`, `optimise` and `calibrate` start experiments, and `load` reads a stored one. The errors that
+they raise on purpose are subclasses of `QuorumlabError`.
+
+This module also has the base classes for plug-in models. The other public modules are `stages`,
 `capabilities`, `network` and `mesa`.
 """
 
@@ -21,7 +33,7 @@ if TYPE_CHECKING:
     from importlib.machinery import ModuleSpec
 
     from quorumlab.flows.python.api import Results, calibrate, experiments, load, optimise, run
-    from quorumlab.sim_core.errors import UserError
+    from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
     from quorumlab.sim_core.metrics.meanings import Direction, Metric
     from quorumlab.sim_core.model_interface.model import Model, Note
     from quorumlab.sim_core.model_interface.simulation import (
@@ -40,6 +52,8 @@ if TYPE_CHECKING:
         StepsSection,
     )
 
+    __version__: str
+
 __all__ = [
     "Direction",
     "ExecutionOptions",
@@ -51,8 +65,11 @@ __all__ = [
     "Positive",
     "PositiveShare",
     "Progress",
+    "QuorumlabError",
     "Replicate",
     "Results",
+    "RunFailed",
+    "ServiceUnavailable",
     "Share",
     "Simulation",
     "StepModel",
@@ -66,7 +83,7 @@ __all__ = [
 ]
 _HOMES = {
     "flows.python.api": ["Results", "calibrate", "experiments", "load", "optimise", "run"],
-    "sim_core.errors": ["UserError"],
+    "sim_core.errors": ["QuorumlabError", "RunFailed", "ServiceUnavailable", "UserError"],
     "sim_core.metrics.meanings": ["Direction", "Metric"],
     "sim_core.model_interface.model": ["Model", "Note"],
     "sim_core.model_interface.simulation": [
@@ -85,10 +102,12 @@ _HOMES = {
         "StepsSection",
     ],
 }
-"""Where each public name is defined. It is imported on first use, so that commands start quickly."""
+"""The module that defines each public name. A name is imported on first use, so that commands start quickly."""
 
 
 def __getattr__(name: str) -> Any:
+    if name == "__version__":
+        return import_module("importlib.metadata").version("quorumlab")
     home = next((module for module, names in _HOMES.items() if name in names), None)
     if home is None:
         raise AttributeError(f"module 'quorumlab' has no attribute {name!r}")
@@ -103,13 +122,13 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *__all__})
+    return sorted({*globals(), *__all__, "__version__"})
 
 
 class _MovedModuleFinder:
     """Finds a module of an earlier release, if today's package has no code of that name.
 
-    It comes before Python's own finder. After `git pull`, a folder that has moved stays behind with its
+    This finder comes before Python's own. After `git pull`, a folder that has moved stays behind with its
     `__pycache__`, and Python would import that as an empty package.
     """
 
@@ -118,8 +137,8 @@ class _MovedModuleFinder:
     ) -> ModuleSpec | None:
         if not name.startswith("quorumlab."):
             return None
-        found = PathFinder.find_spec(name, path)
-        if found is not None and found.origin is not None:
+        spec = PathFinder.find_spec(name, path)
+        if spec is not None and spec.origin is not None:
             return None
         from quorumlab.sim_core.compat.modules import spec_of
 

@@ -11,7 +11,6 @@ one, so that a model without a default for it can be tried.
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -24,6 +23,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.binding import Binding, FirstLook
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.arguments import with_values
@@ -126,7 +126,7 @@ def _try_out(
             raise ModelFailed("it took longer than limits.max_seconds")
         if not has_told and (is_program or seconds > QUIET_SECONDS):
             has_told = True
-            print(f"quorumlab: {what}", file=sys.stderr)
+            note_early(what)
 
     is_program = binding_of(settings).kind == "program"
     what = f"trying {name_of(settings.program)} for a few steps, to see when it ends and collects"

@@ -12,7 +12,6 @@ correction in the binding. All other runs with interventions keep their keys.
 from __future__ import annotations
 
 import logging
-import sys
 import time
 from collections.abc import Sequence
 from functools import partial
@@ -21,6 +20,7 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
+from quorumlab.sim_core.text.early_warnings import note_early, warn_early
 from quorumlab.sim_core.user_models.intervention import SECTION, STEP, values_of
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.intervention import APPLY, assignments
@@ -119,7 +119,7 @@ def _assigned(settings: ExternalSettings) -> dict[str, Any]:
 
 
 def _warn(text: str) -> None:
-    warn = partial(print, f"quorumlab: warning: {text}", file=sys.stderr)
+    warn = partial(warn_early, text)
     current_planning_cache().once(text, warn)
 
 
@@ -152,7 +152,7 @@ def _try(settings: ExternalSettings, loaded: LoadedModel) -> Tried | None:
         if not has_told and time.monotonic() - began > QUIET_SECONDS:
             has_told = True
             what = f"starting {name_of(settings.program)} once, to check the intervention"
-            print(f"quorumlab: {what}", file=sys.stderr)
+            note_early(what)
 
     if settings.intervention[STEP] is None:  # another point, or a draw, may give it a step
         section = settings.intervention | {STEP: settings.simulation.steps}

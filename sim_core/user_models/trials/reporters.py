@@ -20,7 +20,6 @@ a warning names `sampled_wealth`. It is no error, because the loop by hand gives
 from __future__ import annotations
 
 import logging
-import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
@@ -30,6 +29,7 @@ from quorumlab.sim_core.errors import ConfigurationError, ModelFailed, RunTimeou
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.early_warnings import note_early
 from quorumlab.sim_core.user_models.loaded_model import LoadedModel
 from quorumlab.sim_core.user_models.model_process.calling.reporters import KEY
 from quorumlab.sim_core.user_models.model_process.messages import Request, Response
@@ -84,7 +84,7 @@ def _objection(settings: ExternalSettings, loaded: LoadedModel) -> str | None:
         if not has_told and seconds > QUIET_SECONDS:
             has_told = True
             what = f"starting {name_of(settings.program)} once, to check the reporters"
-            print(f"quorumlab: {what}", file=sys.stderr)
+            note_early(what)
 
     try:
         loaded.answer(request, poll)

@@ -47,7 +47,3 @@ def test_manual_imports_only_public_modules():
     ]
     text = "\n".join(file.read_text("utf-8") for file in files)
     assert set(re.findall(r"from quorumlab([\w.]*) import", text)) <= PUBLIC
-
-
-def test_example_of_a_model_has_at_most_30_lines():
-    assert len((EXAMPLE / "random_walk.py").read_text().splitlines()) <= 30

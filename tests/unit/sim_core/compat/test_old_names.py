@@ -11,14 +11,14 @@ from quorumlab.sim_core.built_in.engine.settings.protocol import AdversaryBase, 
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.compat.modules import spec_of
-from quorumlab.sim_core.compat.notes import note
+from quorumlab.sim_core.compat.notes import _print_once
 from quorumlab.sim_core.compat.plugins import current_adversary, old_base_class
 from quorumlab.sim_core.schema import dump_for_key
 from tests.support.commands.inline import call
 
 
 def test_renamed_keys_set_the_new_ones_with_one_note_each(capsys):
-    note.cache_clear()
+    _print_once.cache_clear()
     old = ["executor.network_shards=2", "ledger.busy_timeout_seconds=7", "profiling.kind=objects"]
     old += ["checkpoint={every: 3, keep: 9}", "experiment.title=mine", "+study=quickstart"]
     config, _ = compose_experiment(old)
