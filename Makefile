@@ -38,13 +38,13 @@ run: setup  ## run the quick-start experiment on Ray, or in worker processes if 
 	@$(BIN)/quorumlab run +study=quickstart executor.min_nodes=1
 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
-	@$(PYTEST) tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
+	@$(PYTEST) --part=$(PART) tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
 
-test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, MLflow, browser), and test-share
+test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, MLflow, browser) and test-share, or one PART of all, such as PART=1/4
 	@echo "To repeat the nightly tests among these: make test-share COMMIT=$(COMMIT)"
-	@$(WITH_SERVICES) --share=$(COMMIT) --durations 15 --ignore tests/integration/end_to_end/test_smoke.py
+	@$(WITH_SERVICES) --share=$(COMMIT) --part=$(PART) --durations 15 --ignore tests/integration/end_to_end/test_smoke.py
 
-test-share: setup-dev  ## run the few nightly tests that COMMIT (the current one) draws
+test-share: setup-dev  ## run the quick nightly tests, and the few that COMMIT (the current one) draws
 	@$(WITH_SERVICES) -m nightly --share=$(COMMIT) --verbose
 
 test-nightly: setup-dev  ## run the long tests (hours), or one PART of them, such as PART=3/12

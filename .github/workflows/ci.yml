@@ -15,11 +15,12 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04 # includes PostgreSQL and Chrome
-    timeout-minutes: 60
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
         python: ["3.11", "3.12", "3.13", "3.14"]
+        part: [1/4, 2/4, 3/4, 4/4]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -29,6 +30,7 @@ jobs:
           python: ${{ matrix.python }}
       - run: .ci/run
         env:
+          PART: ${{ matrix.part }}
           AUDIT: required
           REQUIRE_DATA: "false" # some samples have no public source
 

@@ -1,8 +1,8 @@
-"""A pytest plug-in that divides the nightly tests by their recorded durations.
+"""A pytest plug-in that divides the tests by their recorded durations.
 
     --part 3/12         one of twelve parts of about equal length
-    --share COMMIT      of the nightly tests, only the few that this text draws
-    --record-durations  update the durations of the nightly tests that pass
+    --share COMMIT      of the nightly tests, only the quick ones and a few that this string draws
+    --record-durations  update the durations of the tests that pass
 
 A test is nightly if it is in tests/nightly, or has the mark `nightly`.
 """
@@ -11,21 +11,30 @@ import hashlib
 import json
 import re
 import time
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
+STORY = "tests/integration/end_to_end/story/"
+"""Its files share the services of one `quorumlab up`."""
 FOLDER = Path(__file__).parents[1] / "nightly"
 DURATIONS = FOLDER / "durations.json"
 """Seconds by test. The entry of a file is its longest set-up, which its tests usually share."""
+FILE_DURATIONS = FOLDER.parent / "durations.json"
+"""Seconds by file, for all tests that are not nightly. Files of less than a second are left out."""
 UNKNOWN_SECONDS = 10
-SHARE_SECONDS = 90
+SHARE_SECONDS = 45
+QUICK_SECONDS = 2
+"""A nightly test is in every share if it takes at most this long, and so does its file's set-up."""
 
 
 def pytest_addoption(parser):
-    parser.addoption("--part", metavar="K/N", help="run part K of N of the nightly tests")
+    parser.addoption("--part", metavar="K/N", help="run part K of N of the tests")
     parser.addoption("--share", metavar="COMMIT", help="run the nightly tests that a commit draws")
-    parser.addoption("--record-durations", action="store_true", help=f"update {DURATIONS.name}")
+    parser.addoption(
+        "--record-durations", action="store_true", help="update the files durations.json"
+    )
 
 
 def pytest_configure(config):
@@ -42,16 +51,20 @@ def pytest_itemcollected(item):
 
 @pytest.hookimpl(tryfirst=True)  # before -k and -m, so that they do not change the parts
 def pytest_collection_modifyitems(config, items):
-    nightly = [item for item in items if item.get_closest_marker("nightly")]
+    if config.option.part is None and config.option.share is None:
+        return
+    nightly = [item.nodeid for item in items if item.get_closest_marker("nightly")]
+    regular = [item.nodeid for item in items if not item.get_closest_marker("nightly")]
+    if config.option.share is not None:
+        online = {item.nodeid for item in items if "package_index" in item.fixturenames}
+        offline = [test for test in nightly if test not in online]
+        nightly = draw(offline, recorded(), config.option.share)
     if config.option.part is not None:
         number, n_parts = read_part(config.option.part)
-        chosen = split([item.nodeid for item in nightly], recorded(), n_parts)[number - 1]
-    elif config.option.share is not None:
-        offline = [item.nodeid for item in nightly if "package_index" not in item.fixturenames]
-        chosen = draw(offline, recorded(), config.option.share)
-    else:
-        return
-    others = {item for item in nightly if item.nodeid not in chosen}
+        nightly = split(nightly, recorded(), n_parts)[number - 1]
+        regular = split_regular(regular, recorded(FILE_DURATIONS), n_parts)[number - 1]
+    chosen = {*nightly, *regular}
+    others = {item for item in items if item.nodeid not in chosen}
     config.hook.pytest_deselected(items=list(others))
     items[:] = [item for item in items if item not in others]
 
@@ -68,8 +81,8 @@ def read_part(text):
     return int(found[1]), int(found[2])
 
 
-def recorded():
-    return json.loads(DURATIONS.read_text())
+def recorded(file=DURATIONS):
+    return json.loads(file.read_text())
 
 
 def file_of(test):
@@ -92,26 +105,62 @@ def split(tests, durations, n_parts):
     return parts
 
 
+def split_regular(tests, file_durations, n_parts):
+    """Like `split`, from the durations of whole files. The files of the story stay together."""
+    groups = {}
+    for test in sorted(tests):
+        groups.setdefault(STORY if test.startswith(STORY) else file_of(test), []).append(test)
+    seconds = {
+        name: sum(file_durations.get(file, 0.2) for file in sorted(set(map(file_of, group))))
+        for name, group in groups.items()
+    }
+    parts = [[] for _ in range(n_parts)]
+    totals = [0.0] * n_parts
+    for name in sorted(groups, key=lambda name: -seconds[name]):
+        shortest = totals.index(min(totals))
+        parts[shortest] += groups[name]
+        totals[shortest] += seconds[name]
+    return parts
+
+
 def draw(tests, durations, commit):
-    """Return random tests that take `SHARE_SECONDS` at most. Only those of known length are drawn."""
-    chosen = []
+    """Return the quick tests, and random others that take `SHARE_SECONDS` at most.
+
+    Only tests of known length are chosen.
+    """
+    known = sorted(test for test in tests if test in durations)
+    quick = [
+        test
+        for test in known
+        if max(durations[test], durations.get(file_of(test), 0)) <= QUICK_SECONDS
+    ]
+    drawn = []
     for test in sorted(
-        tests, key=lambda test: hashlib.sha256(f"{commit:.7}{test}".encode()).digest()
+        known, key=lambda test: hashlib.sha256(f"{commit:.7}{test}".encode()).digest()
     ):
-        if test in durations and seconds_of([*chosen, test], durations) <= SHARE_SECONDS:
-            chosen.append(test)
-    return chosen
+        if test not in quick and seconds_of([*drawn, test], durations) <= SHARE_SECONDS:
+            drawn.append(test)
+    return quick + drawn
 
 
 class Recorder:
     def __init__(self):
-        self.seconds = {}
+        self.nightly_seconds = {}
+        self.file_seconds = Counter()
 
     def pytest_runtest_logreport(self, report):
-        if report.passed and "nightly" in report.keywords:
+        if "nightly" not in report.keywords:
+            self.file_seconds[file_of(report.nodeid)] += report.duration
+        elif report.passed:
             name = report.nodeid if report.when == "call" else file_of(report.nodeid)
-            self.seconds[name] = max(self.seconds.get(name, 0.1), round(report.duration, 1))
+            longest = max(self.nightly_seconds.get(name, 0.1), round(report.duration, 1))
+            self.nightly_seconds[name] = longest
 
     def pytest_sessionfinish(self):
-        text = json.dumps(recorded() | self.seconds, indent=0, sort_keys=True)
-        DURATIONS.write_text(text + "\n")
+        files = recorded(FILE_DURATIONS) | self.file_seconds
+        write_durations(FILE_DURATIONS, {name: round(s) for name, s in files.items() if s >= 1})
+        write_durations(DURATIONS, recorded() | self.nightly_seconds)
+
+
+def write_durations(file, seconds):
+    file.write_text(json.dumps(seconds, indent=0, sort_keys=True) + "\n")

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
+from tests.support.nightly import STORY
+
 ROOT = Path(__file__).parents[2]
 NEEDS_A_SERVER = re.compile(
     r"prefect_(api|here)|\bProgram\b|\(\s*program[,)]|(run|start)_process|die_at"
 )
-STORY = "tests/integration/end_to_end/story/"
-"""Its files share the services of one `quorumlab up`."""
 
 
 @cache

@@ -5,7 +5,15 @@ import re
 import pytest
 
 from tests.support.docs.pages import ROOT
-from tests.support.nightly import SHARE_SECONDS, draw, read_part, recorded, split
+from tests.support.nightly import (
+    SHARE_SECONDS,
+    STORY,
+    draw,
+    read_part,
+    recorded,
+    split,
+    split_regular,
+)
 
 SECONDS = {f"{file}.py::{n}": 10 for file in "abcdef" for n in range(3)} | {"long.py::0": 180}
 
@@ -24,8 +32,21 @@ def test_new_test_is_in_a_part_but_in_no_share():
 def test_share_follows_from_the_commit_and_all_short_tests_get_their_turn():
     shares = [draw(list(SECONDS), SECONDS, f"{n:07x}") for n in range(50)]
     assert draw(list(reversed(SECONDS)), SECONDS, "0" * 40) == shares[0]
-    assert {10 * len(share) for share in shares} == {SHARE_SECONDS}
+    assert {10 * len(share) for share in shares} == {40}
     assert set().union(*shares) == SECONDS.keys() - {"long.py::0"}
+
+
+def test_quick_test_is_in_every_share_unless_its_set_up_is_slow():
+    seconds = SECONDS | {"quick.py::0": 2, "served.py::0": 1, "served.py": 100}
+    for number in range(20):
+        share = draw([test for test in seconds if "::" in test], seconds, f"{number:07x}")
+        assert (share.count("quick.py::0"), share.count("served.py::0")) == (1, 0)
+
+
+def test_regular_tests_are_split_by_their_files_and_the_story_stays_whole():
+    seconds = {f"{STORY}a.py": 30, f"{STORY}b.py": 30, "c.py": 40, "d.py": 19}
+    tests = [f"{file}::0" for file in (*seconds, "new.py")]
+    assert split_regular(tests, seconds, 2) == [tests[:2], tests[2:]]
 
 
 def test_set_up_of_a_file_counts():
