@@ -1,6 +1,6 @@
 """What `quorumlab up` saves a small experiment: `python -m tests.benchmarks.warm_start`.
 
-Each sample is the README's sweep as a command, timed until it prints its verdict. One workspace has its
+Each sample is a sweep of Mesa's Schelling example as a command, timed until it prints its verdict. One workspace has its
 services running and the other has none. They take turns, with new seeds, so that no run is reused.
 """
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pandas as pd
 import pytest
 
@@ -11,22 +9,15 @@ from tests.support.commands.program import Program
 from tests.support.docs.pages import (
     README,
     assert_output_is_shown,
-    blocks_of,
-    follow_line,
     follow_page,
 )
-
-
-@pytest.mark.nightly
-def test_first_sweep_gives_its_answer(program):
-    (line,) = next(blocks_of(README)).lines
-    assert_output_is_shown(README, follow_line(program, line))
 
 
 def test_commands_of_the_readme_work(program: Program) -> None:
     output = follow_page(program, README)
     assert "speed-1.5 is better" in output
-    assert re.search(r"example-\w+: 2 points, 40 runs", output), "the study is the last sweep"
+    assert_output_is_shown(README, output)
+    assert (program.folder / "workspace/experiments/staffing/plots/time.png").is_file()
     waits = pd.read_csv(program.folder / "results.csv").groupby("speed")["wait"].mean()
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
     assert waits[1.5] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
