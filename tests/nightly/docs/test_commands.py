@@ -59,6 +59,13 @@ nbformat.write(notebook, "executed.ipynb")
 """
 
 
+def save_queue_model(program: Program) -> None:
+    """Save the model of the first tutorial, which several guides use, in the reader's folder."""
+    tutorial = ROOT / "docs" / "tutorial" / "first-experiment.md"
+    (model,) = (block for block in blocks_of(tutorial) if block.file == "queue_model.py")
+    (program.folder / "queue_model.py").write_text(model.text)
+
+
 def prepare_plugin_package(program: Program) -> None:
     """Copy the example package to the reader's folder, and make pip install there, offline."""
     example = ROOT / "tests/integration/end_to_end/plugins/example_package"
@@ -84,6 +91,8 @@ def test_all_commands_of_a_page_work(
         shutil.copy(data_file("samples/zeek_conn.log.labeled"), program.folder / "conn.log")
     if "ledger=postgresql" in words:
         program.environment["QUORUMLAB_LEDGER_URL"] = request.getfixturevalue("postgres").create()
+    if "queue_model.py:simulate" in words:
+        save_queue_model(program)
     if "flu.py:Flu" in words:
         shutil.copytree(ROOT / "docs/examples/flu", program.folder, dirs_exist_ok=True)
     if page.name in WITH_PLUGINS:
@@ -93,9 +102,11 @@ def test_all_commands_of_a_page_work(
 
 def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
     program = Program(tmp_path)
-    up, *others, down = (b.text for b in blocks_of(SERVICES) if b.lines and b.mark is None)
+    save_queue_model(program)
+    start, *others, down = (b.text for b in blocks_of(SERVICES) if b.lines and b.mark is None)
     try:
-        follow_line(program, up)
+        for line in start.splitlines():
+            follow_line(program, line)
         address = Services(program, ()).entries["Prefect"]["address"]  # port 4200 may be in use
         script = "\n".join(others).replace("http://127.0.0.1:4200/api", address)
         execute(program, "bash", "-ec", script)
