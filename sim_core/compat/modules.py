@@ -265,7 +265,7 @@ PROGRAMS = {"flows.register": "quorumlab.flows.services.register"}
 """Modules that are run with `python -m`."""
 REMOVED = {
     "sim_core.contracts": "To check a plug-in, run an experiment with it, then `quorumlab verify` and "
-    "`quorumlab replay`. The contract tests are in tests/unit/sim_core/network/contracts of quorumlab's source",
+    "`quorumlab replay`. The contract tests are in tests/unit/sim_core/built_in/engine/contracts of quorumlab's source",
 }
 
 

@@ -161,7 +161,7 @@ def test_bad_archive_is_refused_before_anything_is_written(study, changes, with_
 
 def test_cut_off_archive_and_used_folder_are_refused(study):
     Path("half.zip").write_bytes(study[0].read_bytes()[:5000])
-    assert "cut off" in call("reproduce", "half.zip", "copy").err
+    assert "truncated" in call("reproduce", "half.zip", "copy").err
     assert "not empty" in call("reproduce", str(study[0]), ".").err
     assert [path.name for path in Path().iterdir()] == ["half.zip"]
 

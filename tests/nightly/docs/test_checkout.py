@@ -54,11 +54,12 @@ def test_pip_installs_all_that_the_first_experiment_needs(shell: Shell) -> None:
 
 def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) -> None:
     def save(page: str, path: Path, language: str = "yaml") -> None:
-        blocks = [b for b in blocks_of(DOCS / page) if b.file in (None, path.name)]
+        blocks = [b for b in blocks_of(DOCS / page) if Path(b.file or path).name == path.name]
         text = next(b.text for b in blocks if b.language == language)
         path.write_text(text)
 
-    save("guides/sweep.md", shell.folder / "conf/study/mine.yaml")
+    save("guides/sweep.md", shell.folder / "conf/study/service.yaml")
+    save("tutorial/first-experiment.md", tmp_path / "queue_model.py", "python")
     save("tutorial/your-own-model.md", tmp_path / "epidemic.py", "python")
     save("built-in/traffic.md", tmp_path / "firewall.yaml")
     rows = (f"{n % 7},{n % 11},{n % 13},1,{'accept' if n % 9 else 'drop'}" for n in range(9_000))
@@ -67,18 +68,18 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         make setup
         {ACTIVATE}
         cd {tmp_path}
-        quorumlab run +study=mine {ALONE}
+        quorumlab run --model queue_model.py:simulate +study=service {ALONE}
         quorumlab init --model epidemic.py:Epidemic
         quorumlab run model=epidemic {ALONE}
         quorumlab run model=network traffic=table traffic.path=log.csv \
             traffic.catalogue=firewall.yaml --dry-run
     """)
-    (study,) = tmp_path.glob("workspace/experiments/mine-*/summary.json")
+    (study,) = tmp_path.glob("workspace/experiments/service-*/summary.json")
     points = json.loads(study.read_text())["points"]
-    assert [(p["label"], p["n"], p["point"].get("consensus.share")) for p in points] == [
-        ("loose", 8, None),
-        ("strict", 8, 0.65),
-        ("stricter", 8, 0.75),
+    assert [(p["label"], p["n"], p["point"]["parameters.spread"]) for p in points] == [
+        ("usual", 8, 1),
+        ("steady", 8, 0.5),
+        ("steadier", 8, 0.25),
     ]
     registered = yaml.safe_load((tmp_path / "conf/model/epidemic.yaml").read_text())
     assert registered["program"] == "epidemic.py:Epidemic"

@@ -113,7 +113,7 @@ def test_metric_that_differs_from_itself_is_not_blamed_on_the_version():
 @pytest.mark.parametrize(
     ("old", "new", "more", "code", "message"),
     [
-        (walk(), walk(), ["--against", "v9"], 2, "'v9' is no experiment in workspace, and no git"),
+        (walk(), walk(), ["--against", "v9"], 2, "'v9' is not an experiment in workspace, and not a git"),
         (walk(), walk(), ["--against", "HEAD", "--repeat", "1"], 2, "too few to decide"),
         (walk(), walk(), ["--baseline", "old.json"], 2, "Use --against"),
         (None, walk(), ["--against", "HEAD"], 2, "git has no walk.py"),

@@ -93,7 +93,7 @@ def test_command_gets_time_and_memory_only():
     model = ("--model", f"{sys.executable} big.py {{seed}}")
     done, found = profile(*model)
     assert "time" not in found
-    assert "Only time and memory are measured" in done.out
+    assert "only time and memory are measured" in done.out
     (report,) = Path("workspace/benchmarks").iterdir()
     assert 100 < json.loads(report.read_text())["results"][0]["peak_rss_mb"] < 130
     assert call("profile", *model, "--time", "main").code == 2

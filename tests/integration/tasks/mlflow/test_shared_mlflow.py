@@ -102,7 +102,7 @@ def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, m
     monkeypatch.setenv("MLFLOW_TRACKING_URI", server.client.tracking_uri)
     linked = mlflow_links("baseline", ours)[ALL_POINTS].rpartition("/")[2].partition("?")[0]
     assert (linked in mine, server.runs()[linked]["quorumlab.kind"]) == (True, "experiment")
-    assert "another workspace's: 2" in clean(ours)
+    assert "belong to another workspace: 2" in clean(ours)
     assert server.runs() == before
 
 

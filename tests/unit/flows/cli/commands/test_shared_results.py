@@ -109,7 +109,7 @@ def test_damaged_run_without_a_result_is_simulated_anew():
     sql("DELETE FROM summary WHERE run = 1")
     sql("UPDATE experimentrun SET run_state = 'running' WHERE run = 1")
     sql("UPDATE run SET state = 'running', head = 'other' WHERE id = 1")
-    assert "To simulate it anew: quorumlab resume one" in call("replay", first_key()).out
+    assert "To simulate it again: quorumlab resume one" in call("replay", first_key()).out
     assert call("resume", "one").code == call("reconcile").code == 0
     assert quorumlab.load("one").runs["ledger_head"].equals(heads)
 
