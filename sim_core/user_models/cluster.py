@@ -95,7 +95,8 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
         ]
     if local := next(filter(NOT_FOR_NODES.match, lines), None):
         raise ConfigurationError(
-            f"a node cannot follow {shown(local)}. List each file in requirements=[...]; "
+            f"cluster nodes cannot use {shown(local)}, which refers to a local path. List each "
+            "file in requirements=[...]; "
             "the project's own code is sent anyway",
             key="requirements",
         )
@@ -126,7 +127,7 @@ def on_node(
     if names := outdated(version, loaded.store.root_of(version)):
         raise DataError(
             f"{listed(names)} in {version.root} is too large to send, and is missing or different "
-            "there (if it is no input, add it to ignore=[...])"
+            "there (if it is not an input, add it to ignore=[...])"
         )
     found = loaded.process().description["libraries"] | executable_of(settings)
     # `LoadedModel` has compared the libraries that the node has. A missing one counts too, because a

@@ -65,8 +65,8 @@ class Commit:
             name = str(file.relative_to(today.root))
             if name in today.files and name not in files_at_commit(today.root, self.commit):
                 raise ConfigurationError(
-                    f"git has no {name} in this revision",
-                    advice="Name a revision that has it, or an experiment that has run it",
+                    f"{name} does not exist in this git revision",
+                    advice="Name a revision that contains the file, or an experiment that ran the file",
                 )
         version, contents = at_commit(today, self.commit)
         hold(version, contents)

@@ -146,8 +146,8 @@ class EditedFiles:
             file = self._version.files.get(name)
             if file is None or not file.is_copied:
                 raise ConfigurationError(
-                    f"each run needs its own copy of {path}, so it must lie in "
-                    f"{self._version.root} and have at most {MAX_COPIED_BYTES >> 20} MiB",
+                    f"each run needs its own copy of {path}, so the file must be inside "
+                    f"{self._version.root} and no larger than {MAX_COPIED_BYTES >> 20} MiB",
                     key=key,
                 )
             self.originals[name] = self._store.content(file.sha256)

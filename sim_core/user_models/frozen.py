@@ -273,7 +273,8 @@ def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
     """Check the runs of a shared ledger, which a new workspace did not know when it froze a version."""
     if names := _changed_inputs(store, version, version.start):
         raise ConfigurationError(
-            f"the ledger already has runs of this model with another {listed(names)}. "
+            "the ledger already has runs of this model with a different version of "
+            f"{listed(names)}. "
             "Run the same command again, now that this workspace knows the ledger"
         )
 

@@ -42,14 +42,14 @@ def checked_section(section: Values) -> Values:
     if not section:
         return section
     if STEP not in section:
-        raise ValueError("say when the change begins: intervention.step=N")
+        raise ValueError("set the step at which the change begins: intervention.step=N")
     step = section[STEP]
     function = section.get(APPLY)
     if isinstance(step, float) and step.is_integer():
         step = int(step)
     if step is not None and (type(step) is not int or step < 0):
         raise ValueError(
-            f"its step must be a whole number from 0 on, or null for never, and not {step!r}. "
+            f"its step must be a non-negative integer, or null for never, not {step!r}. "
             "In a range or a distribution, add integer: true"
         )
     if function is not None and (not isinstance(function, str) or parts_of(function) is None):
@@ -85,7 +85,7 @@ def completed_section(values: Mapping[str, Any]) -> Values:
             continue
         if study == "design" and values[study].get("kind") == "one_at_a_time":
             raise ConfigurationError(
-                f"this design varies {key} around one value. Give it: {key}=VALUE"
+                f"this design varies {key} around a base value. Set that value: {key}=VALUE"
             )
         *above, name = key.split(".")[1:]
         holder = section

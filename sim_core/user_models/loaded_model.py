@@ -375,8 +375,9 @@ class LoadedModel:
         if changes := library_differences(version.libraries, now):
             process.close()
             raise ModelFailed(
-                f"{os.uname().nodename} has other libraries than the experiment began with: "
-                f"{listed(changes)}. Install those versions, or start anew with quorumlab run"
+                f"{os.uname().nodename} has different libraries from those that the experiment "
+                "began with: "
+                f"{listed(changes)}. Install those versions, or start again with quorumlab run"
             )
         return process
 

@@ -109,7 +109,7 @@ class ExternalProvenance(Provenance):
         if "indirect_libraries" in keys and keys <= {"indirect_libraries", "corrections", "code"}:
             return f"{experiment} did not record the same packages behind its command's libraries"
         if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
-            return f"{experiment} rests on a guess about the model that has been corrected"
+            return f"{experiment} relies on a guess about the model that has been corrected"
         if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
             return f"{experiment} gave all of the model's random generators the same seed"
         return None

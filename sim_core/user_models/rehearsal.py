@@ -63,7 +63,7 @@ def notes_without_rehearsal(
     notes = _model_notes(settings)
     if results is not None:
         notes += _run_notes(
-            results, details, Note("check", "not checked, because a run takes long")
+            results, details, Note("check", "not checked, because a run takes too long")
         )
     return notes
 

@@ -25,7 +25,7 @@ WITHOUT_REPORTERS = {
     "script": "Name its variables with collect.attributes=[VARIABLE,...], or one of its functions or "
     "classes with --model FILE.py:NAME",
     "command": "Read its output with collect.file or collect.patterns",
-    "program": "Add the numbers to its answers",
+    "program": "Add the numbers to the program's JSON answers",
 }
 """The kinds of model that give no Python object to a reporter, each with what to do instead."""
 

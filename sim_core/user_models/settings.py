@@ -40,7 +40,7 @@ def _with_one_group(pattern: str) -> str:
     try:
         n_groups = re.compile(pattern).groups
     except re.error as error:
-        raise ValueError(f"is no regular expression ({error})") from error
+        raise ValueError(f"is not a valid regular expression ({error})") from error
     if n_groups != 1:
         raise ValueError(r"needs one pair of parentheses around the number, as in 'wait is (\S+)'")
     return pattern
@@ -209,7 +209,7 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
     def _check_given_seeds(self) -> ExternalExperiment:
         if self.seed_is_given != (self.experiment.seeds is not None):
             raise ValueError(
-                "experiment.seeds cannot be added to an experiment, or taken from it. "
+                "experiment.seeds cannot be added to or removed from an existing experiment. "
                 "Use quorumlab run with another experiment.name"
             )
         return self

@@ -71,9 +71,9 @@ FOLDER = "folder"
 RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
 """After these errors of the disk, the outputs stay pending, so that a later command delivers them."""
 
-CHANGED = "your file changed while the run was going"
+CHANGED = "your file changed while the run was in progress"
 PROTECTED = "it is write-protected"
-NOT_A_FILE = "a link or something of another kind is in its way"
+NOT_A_FILE = "a link or another kind of entry is already at that path"
 IN_USE = "the database is open, or was not closed"
 NO_FOLDER = "the project's folder is gone"
 LOST = "it was removed from the workspace"
@@ -167,15 +167,16 @@ class Delivery:
         if self._not_kept:
             yield (
                 f"The workspace keeps only {MAX_LARGE_BYTES >> 30} GiB of a command's large outputs. "
-                f"{listed([*self._not_kept])}: only your folder has the later ones, and where runs "
-                "wrote the same name, all but the last are gone"
+                f"{listed([*self._not_kept])}: only your folder has the later outputs. If several "
+                "runs wrote the same file, only the last version remains"
             )
 
     def notes(self) -> Iterator[str]:
         """Yield what went as in a plain loop, and is still worth knowing."""
         if shared := [name for name in self._overwritten if name not in self._not_kept]:
             yield (
-                f"Several runs wrote {listed(shared)}, so your folder has only the last one's. "
+                f"Several runs wrote {listed(shared)}, so your folder has only the last run's "
+                "version. "
                 f"Each run's own files are in {self._workspace / 'run_files'}"
             )
 

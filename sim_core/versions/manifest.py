@@ -219,7 +219,7 @@ class RunInputs:
         if changed and os.environ.get(SHIPPED):
             raise ModelFailed(
                 f"{listed(changed)} on node {os.uname().nodename} is not what the experiment began "
-                "with. Give all nodes the same file. If it is no input, add it to ignore=[...]"
+                "with. Give all nodes the same file. If it is not an input, add it to ignore=[...]"
             )
         unchecked = [name for name, found in manifest.items() if found == TOO_MANY]
         return [
@@ -324,7 +324,7 @@ def no_copy_of(names: list[str]) -> str:
     return (
         f"{listed(names)} on {os.uname().nodename} is missing or has changed since the experiment "
         "began, and the workspace has no copy. Restore it, or use quorumlab run to simulate with "
-        "today's files. If it is no input, add it to ignore=[...]"
+        "the current files. If it is not an input, add it to ignore=[...]"
     )
 
 

@@ -151,7 +151,7 @@ class VersionStore:
             problem or f"{self.folder / name} is damaged",
             code="damaged-version",
             subjects=(str(self.folder / name),),
-            advice="Use quorumlab run to simulate with today's files",
+            advice="Use quorumlab run to simulate with the current files",
         )
 
 

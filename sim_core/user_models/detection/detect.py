@@ -197,7 +197,8 @@ def _way_of(
         return form if trial.answers is False else "program", "", trial
     if settings.run_as is not None:
         raise ConfigurationError(
-            f"run_as={settings.run_as} is for commands, but {name_of(settings.program)} runs in Python. Leave it out",
+            f"run_as={settings.run_as} is for commands, but {name_of(settings.program)} runs in "
+            "Python. Remove this setting",
             subjects=("run_as",),
         )
     if form != "class":
@@ -312,7 +313,7 @@ def _expect_callable_step(settings: ExternalSettings, description: Description) 
     if names:
         raise ConfigurationError(
             f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
-            "calls it without arguments. Let __init__ take them instead"
+            "calls it without arguments. Move these parameters to __init__"
         )
 
 
@@ -336,8 +337,8 @@ def _steps(
     if not takes_steps(kind, method):
         if steps not in (None, 1):
             raise ConfigurationError(
-                f"simulation.steps={steps}: {name_of(settings.program)} has no steps that quorumlab "
-                "takes. Set the length of a run through the model's own parameters",
+                f"simulation.steps={steps}: {name_of(settings.program)} is not run step by step. "
+                "Set the length of a run through the model's own parameters",
                 subjects=("simulation.steps",),
             )
         return 1
@@ -365,5 +366,6 @@ def _expect_no_step_settings(settings: ExternalSettings) -> None:
     ):
         if value is not None:
             raise ConfigurationError(
-                f"{key} is for a class that is run by step(), and {name_of(settings.program)} is not. Leave it out"
+                f"{key} is for a class that is run by step(), and {name_of(settings.program)} is "
+                "not. Remove this setting"
             )

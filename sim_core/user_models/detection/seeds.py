@@ -196,7 +196,7 @@ class SeedGuess:
         first = self.first
         if first and settings.seed_is_given and value_at(settings.parameters, first) is not None:
             raise ConfigurationError(
-                "experiment.seeds gives this parameter its values. Leave it out",
+                "experiment.seeds gives this parameter its values. Do not set the parameter too",
                 key=f"parameters.{first}",
             )
         if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):

@@ -65,7 +65,7 @@ class Document(ABC):
             return (self._text.bom + body).encode(self._text.encoding)
         except UnicodeEncodeError as error:
             raise ConfigurationError(
-                f"{self.name}: its encoding, {self._text.encoding}, has no "
+                f"{self.name}: its encoding, {self._text.encoding}, cannot represent "
                 f"{error.object[error.start]!a}. Use another value, or save the file as UTF-8"
             ) from None
 
@@ -91,7 +91,7 @@ class Document(ABC):
             if inner in self._conflicts:
                 raise ConfigurationError(f"{self.name}: {self._conflicts[inner]}")
             if is_merged and isinstance(known[name], list | tuple):
-                raise self._refusal(inner, f"it is a list. Give it whole, or {USE_TEMPLATE}")
+                raise self._refusal(inner, f"it is a list. Set the whole list, or {USE_TEMPLATE}")
             if is_merged and isinstance(known[name], dict):
                 yield from self._edits(value, known[name], inner)
                 continue

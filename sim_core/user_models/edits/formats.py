@@ -51,8 +51,8 @@ def parameter_file(name: str, content: bytes) -> Document:
     read = FORMATS.get(PurePath(name).suffix.lower())
     if not read:
         raise ConfigurationError(
-            f"{name}: a parameter file must end in one of {', '.join(FORMATS)}. In any other text, "
-            f"write {{{{NAME}}}} where a value goes, and set templates=[{name}]"
+            f"{name}: a parameter file must end in one of {', '.join(FORMATS)}. For any other "
+            f"text file, write {{{{NAME}}}} where a value goes, and set templates=[{name}]"
         )
     try:
         return read(name, content)

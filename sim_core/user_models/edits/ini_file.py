@@ -124,8 +124,8 @@ class IniFile(Document):
             if [entry.text for entry in found.get(path, ())] != [text]:
                 raise self._refusal(
                     path,
-                    "the value's quotes, outer spaces or comment signs would be misread. "
-                    f"Use another, or {USE_TEMPLATE}",
+                    "the value's quotes, outer spaces or comment characters would be misread. "
+                    f"Use another value, or {USE_TEMPLATE}",
                 )
         return body
 
@@ -152,7 +152,7 @@ class IniFile(Document):
         if isinstance(value, list | dict) and old.startswith(("[", "{")):
             text = json.dumps(value)
         elif any(item is None or isinstance(item, list | dict) for item in items):
-            raise self._refusal(path, "give a number, a boolean, a text or a list of these")
+            raise self._refusal(path, "give a number, a boolean, a string or a list of these")
         else:
             text = ", ".join(_boolean(old, x) if isinstance(x, bool) else str(x) for x in items)
         if "".join(text.splitlines()) != text:

@@ -29,7 +29,7 @@ class JsonFile(Document):
         try:
             values = json.loads(text.body)
         except json.JSONDecodeError as error:
-            raise unreadable(f"{name}, line {error.lineno}", f"no JSON: {error.msg}") from None
+            raise unreadable(f"{name}, line {error.lineno}", f"invalid JSON: {error.msg}") from None
         super().__init__(name, text, values)
         self._spans: dict[Path, tuple[int, int]] = {}
         self._scan(self._next(0), ())

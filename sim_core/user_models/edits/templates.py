@@ -64,7 +64,7 @@ def _spelled(value: Any, specification: str) -> str:
     if isinstance(value, list | tuple):
         return ", ".join(_spelled(item, specification) for item in value)
     if value is None or isinstance(value, Mapping):
-        raise ValueError("expected a number, a boolean, a text or a list of these")
+        raise ValueError("expected a number, a boolean, a string or a list of these")
     if isinstance(value, bool) and not specification.endswith("d"):
         value = str(value).lower()
     return format(value, specification)

@@ -36,9 +36,12 @@ class TomlFile(Document):
             values = tomllib.loads(text.body)
             is_kept = tomlkit.parse(text.body).as_string() == text.body
         except (tomllib.TOMLDecodeError, TOMLKitError) as error:
-            raise unreadable(name, f"no TOML: {error}") from None
+            raise unreadable(name, f"invalid TOML: {error}") from None
         if not is_kept:
-            raise unreadable(name, "editing would move tables. Those of one [[list]] must adjoin")
+            raise unreadable(
+                name,
+                "editing would move tables. The tables of each [[list]] must be next to each other",
+            )
         super().__init__(name, text, values)
 
     def _converted(self, value: Any, default: Any) -> Any:

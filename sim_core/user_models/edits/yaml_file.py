@@ -121,7 +121,7 @@ class YamlFile(Document):
             reason = ", ".join(filter(None, (error.context, error.problem)))
             raise unreadable(f"{name}, line {error.problem_mark.line + 1}", reason) from None
         except (yaml.YAMLError, ValueError) as error:
-            raise unreadable(name, "no YAML: " + str(error).partition("\n")[0]) from None
+            raise unreadable(name, "invalid YAML: " + str(error).partition("\n")[0]) from None
         super().__init__(name, text, values, conflicts, self._following)
 
     def _scan(self, loader: Loader, node: Any, path: Path, conflicts: dict[Path, str]) -> None:

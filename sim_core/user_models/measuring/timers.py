@@ -46,7 +46,7 @@ def time_functions(subject: Subject, names: Sequence[str]) -> list[Timer]:
         if all(each["pauses"] for each in matches):
             raise UserError(
                 f"--time {shown(name)}: a generator or coroutine pauses, so its calls have no duration",
-                advice="Leave it out: the table of functions has its share of the time",
+                advice="Remove this --time option: the table of functions shows the function's share of the time",
             )
     frames = Frames(subject, found)
     run = Run(**found["first"])

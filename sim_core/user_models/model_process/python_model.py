@@ -81,7 +81,7 @@ EXIT_CODE = ("main", {"result": 0})
 """A function and its metrics, if it probably returns only that it has succeeded."""
 SAME_IN_EVERY_STEP = "step() gets the same values every time. If they must change, use a wrapper"
 WRAPPER = """{reason}.
-A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:{function}
+A short wrapper lets quorumlab run the model. Adapt this code, save it as {file}, and use --model {file}:{function}
 
     from {module} import {name}
 

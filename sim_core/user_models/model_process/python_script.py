@@ -63,7 +63,8 @@ class PythonScript:
         tree = ast.parse(source)
         if may_import and not _calls_anything(tree):
             raise Unusable(
-                "it only defines things. Name a function or class of a Python file as FILE.py:NAME"
+                "the file only contains definitions. Name a function or class of a Python file "
+                "as FILE.py:NAME"
             )
         if may_import:
             self._put_on_path()

@@ -59,7 +59,7 @@ def _name_of(part: Part, name: str) -> str:
 
 def _in_words(name: str, difference: Difference) -> str:
     if difference.new is None:
-        return f"{name} has other {'content' if difference.part is Part.FILE else 'cells'}"
+        return f"{name} has different {'content' if difference.part is Part.FILE else 'cells'}"
     pair = difference.new, difference.old
     new, old = (f"{x:.6g}" if isinstance(x, float) else str(x) for x in pair)
     if new == old:  # six digits do not show the difference

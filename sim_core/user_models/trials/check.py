@@ -240,7 +240,7 @@ class Check:
             (response,) = ask(request | {"task": "own_way", "own_way": way})
         except (ModelFailed, RunTimeout) as error:
             reason = str(error).partition("\n")[0]
-            text = f"The model's own {call} is not used, and a try failed: {reason}"
+            text = f"The model's own {call} is not used, and a trial call failed: {reason}"
             return Doubt("own-way-failed", text, (str(method),), choice)
         if not response["readings"]:
             text = f"The model's own {call} is not used, and takes too long to try"
@@ -248,7 +248,7 @@ class Check:
         ours = done["metrics"]
         readings = [each for each in response["readings"] if each.keys() & ours.keys()]
         if not readings:
-            text = f"The model's own {call} is not used, and a try gave none of the run's metrics"
+            text = f"The model's own {call} is not used, and a trial call gave none of the run's metrics"
             return Doubt("own-way-failed", text, (str(method),), choice)
         differences = min(
             (_differing(each, ours, each.keys() & ours.keys()) for each in readings),
@@ -277,14 +277,14 @@ def _means(done: Response) -> Values:
 def seed_advice(binding: Binding) -> str:
     """Return what to do if the seed does not decide a model's results."""
     if binding.seed_parameter or binding.kind == "program":
-        return "Look for a generator that does not get the seed, the clock, or a loop over a set of objects."
+        return "Look for a generator that does not get the seed, code that reads the clock, or a loop over a set of objects."
     if binding.kind == "command":
         return (
             "Pass {seed} in the command, or write {{seed}} in a file that templates=[FILE] names."
         )
     if binding.kind == "script":
         return "Where the script makes its generator or sets a seed, use a constant SEED, or {{seed}} and templates=[FILE]."
-    return "Name the parameter that takes its seed with seed_parameter=NAME, or give it one."
+    return "Name the model's seed parameter with seed_parameter=NAME, or add a seed parameter to the model."
 
 
 def _step_counts(signature: Values, *, is_declared: bool) -> list[str]:

@@ -129,7 +129,7 @@ def _try_out(
             note_early(what)
 
     is_program = binding_of(settings).kind == "program"
-    what = f"trying {name_of(settings.program)} for a few steps, to see when it ends and collects"
+    what = f"trying {name_of(settings.program)} for a few steps, to see when it stops and when it collects data"
     if is_program:
         what = "starting the command once, to see whether it answers requests; run_as=command skips that"
     poll()

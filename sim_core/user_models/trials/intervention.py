@@ -57,12 +57,12 @@ def expect_stepped(settings: ExternalSettings, loaded: LoadedModel) -> None:
     if not settings.intervention:
         return
     if not (binding.is_stepwise and binding.is_python):
-        advice = "Give it a parameter for the step and one for the change, or make it a class with step()"
+        advice = "Give the model a parameter for the step and one for the change, or make it a class with step()"
         if binding.method and "step" in loaded.description["signatures"]:
             owner = name.removesuffix(f".{binding.method}")
             advice = f"To call its step() in place of {binding.method}(), use --model {owner}.step"
         raise ConfigurationError(
-            f"quorumlab does not step {name}, so it cannot change it in mid-run. {advice}",
+            f"quorumlab does not step {name}, so it cannot change the model during a run. {advice}",
             key=SECTION,
         )
     step = settings.intervention[STEP]

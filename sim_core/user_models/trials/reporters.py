@@ -43,8 +43,9 @@ TRIAL_STEPS = 3
 TRIAL_SECONDS = 10.0
 HAS_EFFECT = Doubt(
     "reporter-has-effect",
-    "The reporter {subject} draws random numbers or changes the model, so a run without it ends otherwise",
-    advice="Let it only read: use sorted(items) for items.sort(), and a generator of its own such as "
+    "The reporter {subject} draws random numbers or changes the model, so a run without it gives "
+    "different results",
+    advice="Make the reporter read-only: use sorted(items) for items.sort(), and a generator of its own such as "
     "random.Random(0).",
 )
 

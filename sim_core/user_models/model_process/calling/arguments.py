@@ -339,7 +339,8 @@ def _build(kind: Any, default: Any, given: Values, make: Make) -> Any:
     kept = {name: getattr(default, name) for name in parameters if hasattr(default, name)}
     if _plain_state(kind(**kept)) != _plain_state(default):
         raise Unusable(
-            f"cannot tell how the default {kind.__name__} was made, so it cannot be changed. To build a "
+            f"cannot determine how the default {kind.__name__} was created, so it cannot be "
+            "changed. To build a "
             f"new one from your values alone, set classes.PARAMETER={kind.__name__}"
         )
     changed = {

@@ -42,7 +42,8 @@ def facts_of(factory: Any, method: str, name: str) -> Description:
         signatures["step"] = Steps(factory).signature()
     if not signatures:
         raise NeedsWrapper(
-            f"{name} has neither step() nor run(). If one method runs it, name that, as in {name}.{[*own, 'METHOD'][0]}"
+            f"{name} has neither step() nor run(). If another method runs the model, name that "
+            f"method, as in {name}.{[*own, 'METHOD'][0]}"
         )
     return {
         "form": "class",

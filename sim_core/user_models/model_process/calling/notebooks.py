@@ -81,7 +81,7 @@ def _code_cells(content: bytes, name: str) -> list[tuple[int, str]]:
         ]
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise Unusable(
-            f"{name} is no notebook of format 3 or 4 ({type(error).__name__}: {error}). "
+            f"{name} is not a notebook of format 3 or 4 ({type(error).__name__}: {error}). "
             "Open it in Jupyter and save it again"
         ) from None
     if "python" not in str(language).lower():

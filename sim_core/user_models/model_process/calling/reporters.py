@@ -107,7 +107,8 @@ class Reporters:
             except TypeError:
                 raise BadReporter(
                     f"{reporters.place_of(name)} takes {signature}, but a reporter gets one argument: "
-                    f"the model, or what a function returns. If it is no reporter, rename it to _{name}"
+                    "the model, or what a function returns. If this function is not a reporter, "
+                    f"rename it to _{name}"
                 ) from None
         return reporters
 
@@ -134,7 +135,7 @@ class Reporters:
                 raise
             except Exception as error:
                 when = "" if step is None else f" after step {step}"
-                given = f"It got an object of type {type(subject).__name__}"
+                given = f"The reporter received an object of type {type(subject).__name__}"
                 if takes_result(function) and not returned:
                     given += ". Only a class that runs in one call also has a `result`"
                 raise BadReporter(

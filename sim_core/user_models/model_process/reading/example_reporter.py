@@ -26,7 +26,7 @@ from .report import attribute_of, dimensions_of, number_of
 
 MAX_VISITED = 200
 ADVICE = """\
-A reporter says where a number is. Adapt this one, save it as measures.py, and set collect.reporters=measures.py
+A reporter is a function that returns a metric. Adapt this example, save it as measures.py, and set collect.reporters=measures.py
 
 {example}"""
 

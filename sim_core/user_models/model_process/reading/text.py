@@ -115,7 +115,7 @@ def _matched(text: str, patterns: Mapping[str, str], report: Report) -> Values:
         for found in map(str.strip, re.findall(pattern, text, re.MULTILINE))
     ]
     if not (values := _values(pairs, report)):
-        found = f"{pairs[0][1]!r:.60} is no number" if pairs else "nothing matches"
+        found = f"{pairs[0][1]!r:.60} is not a number" if pairs else "nothing matches"
         raise Unusable(f"collect.patterns: {found} in the text, which ends in {text[-200:]!r}")
     return {name: values.get(name) for name in patterns}
 
@@ -304,7 +304,9 @@ class ResultFile:
             suffix = path.suffix.lower()
             found = parse_file(content, suffix, report, self.names, self.patterns)
         except RecursionError:
-            raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
+            raise Unusable(
+                f"{key} is nested too deeply: write a flat mapping of names to numbers"
+            ) from None
         except (ValueError, csv.Error) as error:
             raise Unusable(f"{key} cannot be read: {error}") from error
         if not self.patterns:

@@ -138,7 +138,7 @@ def _to_function(change: Intervention) -> str | None:
         names = list(signature.parameters)[1:]
         unknown = [name for name in change.values if name not in names]
         near = difflib.get_close_matches(unknown[0], names, n=1) if unknown else []
-        advice = "It is called with the model, and with each other intervention.NAME=VALUE by name"
+        advice = "The function receives the model, and every other intervention.NAME=VALUE as a keyword argument"
         if near:
             advice = f"Did you mean intervention.{near[0]}?"
         return f"{start} takes {signature}: {error}. {advice}"
