@@ -1,4 +1,4 @@
-"""Turn `executor=slurm` into an executor for the nodes of the present job.
+"""Turn `executor=slurm` into an executor for the nodes of the current job.
 
 One node gets worker processes. Several nodes, or a job with an array of small jobs, get a Ray cluster
 that lasts as long as the job:
@@ -6,7 +6,7 @@ that lasts as long as the job:
 1. One `srun` starts `node.py` on every node. The node of the driver becomes Ray's head.
 2. The head prints `READY` or `FAILED`, which the driver reads from the output of `srun`.
 3. The experiment runs as on any other Ray cluster.
-4. The driver closes the input of `srun`, which stops Ray on every node.
+4. The driver closes the standard input of `srun`, which stops Ray on every node.
 
 The options of `srun` keep the job alive when a node dies, so that the other nodes can finish the runs.
 """
@@ -35,27 +35,34 @@ QUEUE_SECONDS = 86_400.0
 
 
 def cpus_of_this_node() -> int:
-    """Return the job's CPUs here. SLURM lists those of all nodes as `8(x2),4`."""
+    """Return the number of CPUs that the job has on this node.
+
+    SLURM lists the CPU counts of all nodes in a compressed form, such as `8(x2),4`.
+    """
     groups = re.findall(r"(\d+)(?:\(x(\d+)\))?", os.environ["SLURM_JOB_CPUS_PER_NODE"])
-    every = [int(n) for n, times in groups for _ in range(int(times or 1))]
-    return every[int(os.environ.get("SLURM_NODEID", "0"))]
+    cpus_per_node = [int(n) for n, times in groups for _ in range(int(times or 1))]
+    return cpus_per_node[int(os.environ.get("SLURM_NODEID", "0"))]
 
 
 def memory_of_the_job() -> int:
-    """Return the MiB that the job has here, or 0 if SLURM sets no limit."""
+    """Return the job's memory on this node in MiB, or 0 if SLURM sets no limit."""
     per_cpu = int(os.environ.get("SLURM_MEM_PER_CPU", "0"))
     return int(os.environ.get("SLURM_MEM_PER_NODE") or (per_cpu and per_cpu * cpus_of_this_node()))
 
 
 def memory_of_this_node() -> int:
-    """Return the MiB that the job's runs may use here, or 0 if SLURM sets no limit."""
+    """Return the memory in MiB that runs may use on this node, or 0 if SLURM sets no limit."""
     total = memory_of_the_job()
     return max(0, total - int(os.environ.get("QUORUMLAB_RESERVE_MB") or min(total // 4, 2048)))
 
 
 @contextmanager
 def executor_on_nodes(asked: ExecutorConfig, logs: Path) -> Iterator[ExecutorConfig]:
-    """Yield the executor for this job. If a Ray fails, its logs are kept in a folder.
+    """Yield the executor settings for this job, and run a Ray cluster if the job needs one.
+
+    Args:
+        asked: The executor settings that the user has requested.
+        logs: The folder to which Ray's logs are copied if Ray fails.
 
     Raises:
         ServiceUnavailable: Ray does not start.
@@ -82,8 +89,8 @@ def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
 
     Other jobs may share the nodes, so the cluster has its own token, ports and folder.
     """
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        address = f"{socket.gethostname()}:{free.getsockname()[1]}"
+    with socket.create_server(("127.0.0.1", 0)) as free_socket:
+        address = f"{socket.gethostname()}:{free_socket.getsockname()[1]}"
     os.environ |= {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": secrets.token_hex(32)}
     os.environ["RAY_TMPDIR"] = f"/tmp/ray-{secrets.token_hex(4)}"  # noqa: S108
     step = [
@@ -104,5 +111,5 @@ def _ray(n_nodes: int, logs: Path) -> Iterator[str]:
             yield address
         finally:
             with suppress(subprocess.TimeoutExpired):  # a dead node does not answer
-                nodes.communicate(timeout=STOP_SECONDS)  # the end of their input stops them
+                nodes.communicate(timeout=STOP_SECONDS)  # closing stdin stops the nodes
             nodes.kill()

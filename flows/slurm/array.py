@@ -4,11 +4,12 @@ Many sites start small jobs much sooner than one large job. With
 
     quorumlab run +study=big executor=slurm executor.jobs=50 executor.sbatch="-c4 --time=1:00:00"
 
-1. The login host works out the array's options, lets SLURM check them, and stores them with the job.
+1. The login host computes the array's options, lets SLURM check them, and stores them with the job.
 2. The driver's job starts Ray's head, and then submits the array. So no small job holds CPUs while the
    driver is still in the queue, and the array inherits the head's address and token as environment variables.
-3. Each small job becomes a node of the cluster when SLURM starts it (`array_job.py`). To the driver, this is
-   a node that comes and goes. There are no shards, and no results to merge.
+3. Each small job becomes a node of the cluster when SLURM starts it (`array_job.py`). The
+   driver treats it as an ordinary node that can join and leave at any time.
+   There are no shards, and no results to merge.
 4. The driver cancels the array when its own allocation ends. Its next allocation submits a new array.
 
 All small jobs of an experiment's job share one name, by which they are counted and cancelled. So it does
@@ -50,7 +51,7 @@ ONLY_FOR_THE_DRIVER = (
 
 
 def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[str]]:
-    """Return the options of `sbatch` for each array. Without `executor.jobs`, there is none.
+    """Return the options of `sbatch` for each array. Without `executor.jobs`, the list is empty.
 
     Raises:
         ConfigurationError: the options cannot be used, or the site allows no arrays.
@@ -58,19 +59,19 @@ def array_commands(executor: ExecutorConfig, plan: Plan, job: Job) -> list[list[
     if not executor.jobs:
         return []
     if executor.array_sbatch:
-        given = split_options(executor.array_sbatch, "executor.array_sbatch")
+        user_options = split_options(executor.array_sbatch, "executor.array_sbatch")
     else:
-        given = _inherited(split_options(executor.sbatch, "executor.sbatch"))
+        user_options = _inherited_options(split_options(executor.sbatch, "executor.sbatch"))
     options = [
         *USUAL_OPTIONS,
         f"--chdir={job.ray_logs}",
         "--output=job-%A_%a.out",
-        *memory_options(given, largest_run_mb(plan.configs)),
-        *given,
+        *memory_options(user_options, largest_run_mb(plan.configs)),
+        *user_options,
         # These come last, because a small job cannot work without them.
         *("--nodes=1", "--export=ALL", f"--job-name={name_of_array(job)}"),
     ]
-    sizes = array_sizes(executor.jobs, client.max_array_size(_clusters(given)))
+    sizes = array_sizes(executor.jobs, client.max_array_size(_requested_clusters(user_options)))
     return [[*options, f"--array=0-{size - 1}"] for size in sizes]
 
 
@@ -85,7 +86,8 @@ def array_sizes(n_jobs: int, limit: int | None) -> list[int]:
     """
     if limit == 0:
         raise ConfigurationError(
-            "this cluster allows no job arrays. Leave it out, and ask for more CPUs or nodes in "
+            "this cluster allows no job arrays. Remove this setting, and ask for more CPUs or "
+            "nodes in "
             "executor.sbatch",
             key="executor.jobs",
         )
@@ -93,21 +95,21 @@ def array_sizes(n_jobs: int, limit: int | None) -> list[int]:
     return [min(size, n_jobs - first) for first in range(0, n_jobs, size)]
 
 
-def _inherited(options: Sequence[str]) -> list[str]:
+def _inherited_options(options: Sequence[str]) -> list[str]:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     for names in ONLY_FOR_THE_DRIVER:
         parser.add_argument(*names.split(), nargs="?")
     return parser.parse_known_args(options)[1]
 
 
-def _clusters(options: Sequence[str]) -> str | None:
+def _requested_clusters(options: Sequence[str]) -> str | None:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-M", "--clusters", nargs="?")
     return parser.parse_known_args(options)[0].clusters or os.environ.get("SBATCH_CLUSTERS")
 
 
 def name_of_array(job: Job) -> str:
-    """Return the name that all small jobs of a job have in SLURM."""
+    """Return the SLURM job name that all small jobs of `job` share."""
     return f"quorumlab-array-{job.folder.name}"
 
 
@@ -122,16 +124,22 @@ def array_script(job: Job) -> str:
 def submitted_array(job: Job, address: str, warn: Callable[[str], None]) -> Iterator[None]:
     """Keep a job's array in the queue during the block. Its jobs join the head at `address`.
 
-    If SLURM refuses the array, the driver's job warns and continues with its own CPUs.
+    If SLURM rejects the array, the driver's job warns and continues with its own CPUs.
+
+    Args:
+        job: The driver's job.
+        address: The address of Ray's head node, as HOST:PORT.
+        warn: A function that is called with the message of each warning.
     """
     commands = job.arrays
     if not commands:
         yield
         return
-    # After a kill, the file would still say that no run is waiting, and the small jobs would leave.
+    # A killed driver can leave a stale activity file with no waiting runs, which would make the
+    # small jobs exit.
     ActivityFiles(job.workspace).write(job.name, None)
     job.ray_logs.mkdir(exist_ok=True)
-    _cancel(job, warn)  # an earlier allocation may have been killed before it could do so
+    _cancel(job, warn)  # an earlier allocation may have been killed before it cancelled its array
     try:
         try:
             for options in commands:
@@ -147,11 +155,14 @@ def _cancel(job: Job, warn: Callable[[str], None]) -> None:
     try:
         client.cancel_named(name_of_array(job))
     except ServiceUnavailable as error:
-        warn(f"{error}. The small jobs will end when they find the driver gone")
+        warn(f"{error}. The small jobs will end when they detect that the driver has stopped")
 
 
 def describe_array(job: Job) -> str:
-    """Return how many of a job's small jobs are working and waiting. Empty if it has no array."""
+    """Describe how many small jobs are working and waiting.
+
+    Return an empty string if the job has no array.
+    """
     if not job.arrays:
         return ""
     try:

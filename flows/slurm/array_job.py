@@ -1,15 +1,15 @@
-"""One small job of an array: be a node of the driver's Ray cluster for as long as that is useful.
+"""Run one small job of an array as a node of the driver's Ray cluster, while it is needed.
 
     RAY_ADDRESS=HOST:PORT python -m quorumlab.flows.slurm.array_job FOLDER_OF_THE_JOB
 
-The job leaves for one of three reasons:
+The job exits for one of three reasons:
 
-- **The time limit is near.** The job stops Ray, and queues itself again. The driver continues the job's
-  runs elsewhere, from their checkpoints.
+- **The time limit is near.** The job stops Ray, and requeues itself. The driver continues the
+  job's runs elsewhere, from their checkpoints.
 - **No work is left for it.** No run is waiting, no later round will come, and the job executes nothing.
-  The driver's activity file tells this (`sim_core/runs/activity.py`). So one long run at the end of a sweep
-  keeps one job, and not fifty.
-- **The driver is gone.** The head refuses connections, or has been silent for two minutes.
+  The job reads this from the driver's activity file (`sim_core/runs/activity.py`). One long run
+  at the end of a sweep therefore occupies one job instead of fifty.
+- **The driver is gone.** The head refuses connections, or has not responded for two minutes.
 
 In the last two cases, the job also cancels the jobs of its array that have not started yet.
 """
@@ -43,7 +43,7 @@ NO_DRIVER = "the driver is gone"
 
 
 class WorkWatch:
-    """Decides from the driver's successive activities whether work may still come to this job."""
+    """Decides from the driver's activity reports whether this job may still receive work."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
@@ -51,9 +51,9 @@ class WorkWatch:
         self._is_last_round = False
 
     def is_needed(self, activity: Activity | None, process_ids: Collection[int]) -> bool:
-        """Return whether the job with these processes should stay.
+        """Return whether the job that owns `process_ids` should keep running.
 
-        There is no activity before the first round, between rounds, and after the last round.
+        `activity` is None before the first round, between rounds, and after the last round.
         """
         if activity is None:
             has_work = not self._is_last_round
@@ -67,7 +67,7 @@ class WorkWatch:
 
 
 class HeadWatch:
-    """Tells a head that has ended from one that is briefly out of reach."""
+    """Distinguishes a head node that has stopped from one that is temporarily unreachable."""
 
     def __init__(self, address: str, clock: Callable[[], float] = time.monotonic) -> None:
         host, _, port = address.rpartition(":")
@@ -76,7 +76,7 @@ class HeadWatch:
         self._answered_at = clock()
 
     def is_alive(self) -> bool:
-        """Return whether the head answers, or may answer again."""
+        """Return whether the head node responds, or may still respond again."""
         try:
             socket.create_connection(self._address, 3.0).close()
         except ConnectionRefusedError:
@@ -100,21 +100,22 @@ def _await_reason_to_leave(job: Job, address: str) -> str:
 
 
 def main(job: Job) -> None:
-    """Serve the driver of a job, and then leave."""
+    """Run a Ray node for the driver of `job` until the node is no longer needed or time is up."""
     address = os.environ["RAY_ADDRESS"]
     array_id = os.environ["SLURM_ARRAY_JOB_ID"]
     name = f"{array_id}_{os.environ['SLURM_ARRAY_TASK_ID']}"
-    # Several small jobs may share a host, also with the head. Each removes its folder when it ends.
+    # Small jobs may share a host with each other and with the head node. Each job therefore has
+    # a separate folder, which it removes when it ends.
     os.environ["RAY_TMPDIR"] = f"/tmp/ray-{secrets.token_hex(4)}"  # noqa: S108
     node = Node(address, job.ray_logs / name, labels={TEMPORARY: name})
     reasons: list[str] = []
     is_time_up = threading.Event()
 
-    def at_the_limit(*_: object) -> None:
+    def stop_at_time_limit(*_: object) -> None:
         is_time_up.set()
         node.stop()
 
-    signal.signal(signal.SIGUSR1, at_the_limit)
+    signal.signal(signal.SIGUSR1, stop_at_time_limit)
     node.serve(until=lambda: reasons.append(_await_reason_to_leave(job, address)))
     if reasons:
         print(f"job {name} ends, because {reasons[0]}", flush=True)

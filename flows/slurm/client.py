@@ -23,9 +23,13 @@ ENDED = (
     "TIMEOUT",
     "FORGOTTEN",
 )
-"""The last one is ours: SLURM forgets a job minutes after its end."""
+"""The states of a job that has ended.
+
+`FORGOTTEN` is not a SLURM state. It means that SLURM no longer lists the job, which happens a few
+minutes after the job ends.
+"""
 FOR_EVERY_COMMAND = ("SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT")
-"""The variables with which SLURM's commands reach the cluster."""
+"""The environment variables that SLURM's commands need to connect to the cluster."""
 DEFAULT_MEMORY = "DefMemPer(?:CPU|Node|GPU)"
 
 
@@ -33,7 +37,7 @@ def expect_slurm() -> None:
     """Check that jobs can be submitted here.
 
     Raises:
-        UserError: they cannot.
+        UserError: `sbatch` is not on the PATH.
     """
     if shutil.which("sbatch") is None:
         raise UserError(
@@ -43,87 +47,93 @@ def expect_slurm() -> None:
 
 
 def sbatch(options: Sequence[str], script: str, variables: Mapping[str, str] = {}) -> str:
-    """Submit a script with some more environment variables. Return the job's id, which is `NUMBER` or `NUMBER;CLUSTER`.
+    """Submit a script, and return the job ID, which is `NUMBER` or `NUMBER;CLUSTER`.
+
+    Args:
+        options: The command-line options of `sbatch`.
+        script: The content of the batch script.
+        variables: Additional environment variables for the job.
 
     Raises:
-        UserError: SLURM refuses.
+        UserError: SLURM rejects the job.
     """
-    done = _call("sbatch", "--parsable", *options, given=script, variables=variables)
-    job = done.stdout.strip().rpartition("\n")[2]
+    result = _call("sbatch", "--parsable", *options, given=script, variables=variables)
+    job = result.stdout.strip().rpartition("\n")[2]
     if not job[:1].isdigit():
-        said = done.stderr.strip() or done.stdout.strip()
-        raise UserError(f"SLURM has not taken the job. Check executor.sbatch.\n{said}")
+        output = result.stderr.strip() or result.stdout.strip()
+        raise UserError(f"SLURM has not taken the job. Check executor.sbatch.\n{output}")
     return job
 
 
 def try_sbatch(options: Sequence[str], script: str) -> None:
-    """Ask SLURM whether it would take an array, without submitting it.
+    """Ask SLURM whether it would accept an array, without submitting it.
 
     Raises:
         UserError: SLURM would refuse the array.
     """
-    done = _call("sbatch", "--test-only", *options, given=script)
-    # The trial also fails while nodes are down, but a real submission would wait for them.
-    if done.returncode and "Required node not available" not in done.stderr:
+    result = _call("sbatch", "--test-only", *options, given=script)
+    # The test also fails while nodes are down, but a real submission would wait for them.
+    if result.returncode and "Required node not available" not in result.stderr:
         raise UserError(
             "SLURM would not take the small jobs. Check executor.jobs and executor.array_sbatch.\n"
-            + done.stderr.strip()
+            + result.stderr.strip()
         )
 
 
 def max_array_size(clusters: str | None) -> int | None:
-    """Return how many jobs an array may have, or None if SLURM does not say."""
+    """Return how many jobs an array may have, or None if SLURM reports no limit."""
     if shutil.which("scontrol") is None:
         return None
-    elsewhere = [f"--clusters={clusters}"] if clusters else []
-    config = _call("scontrol", *elsewhere, "show", "config").stdout
+    cluster_options = [f"--clusters={clusters}"] if clusters else []
+    config = _call("scontrol", *cluster_options, "show", "config").stdout
     limits = re.findall(r"\b(?:MaxArraySize|max_array_tasks) *= *(\d+)", config)
     return min(map(int, limits), default=None)
 
 
 def states_of_named(name: str, beside: str) -> list[str]:
-    """Return the state of each queued job with a name, on the cluster of the job `beside`.
+    """Return the state of each job called `name`, on the same cluster as the job ID `beside`.
 
     Raises:
         ServiceUnavailable: SLURM does not answer.
     """
     cluster = words_for(beside)[1:]
-    done = _call("squeue", "--noheader", "--all", "--array", "-o%T", f"--name={name}", *cluster)
-    _expect_success(done)
-    return done.stdout.splitlines()
+    result = _call("squeue", "--noheader", "--all", "--array", "-o%T", f"--name={name}", *cluster)
+    _expect_success(result)
+    return result.stdout.splitlines()
 
 
 def words_for(job: str) -> list[str]:
-    """Return the arguments that name a job."""
+    """Return the arguments that identify a job ID to SLURM's commands."""
     number, _, cluster = job.partition(";")
     return [number, f"--clusters={cluster}"] if cluster else [number]
 
 
 def state_of(job: str) -> tuple[str, str]:
-    """Return a job's state, and its nodes or why it waits.
+    """Return a job's state, and either its nodes or the reason why it is waiting.
 
     Raises:
         ServiceUnavailable: SLURM does not answer.
     """
     if shutil.which("squeue") is None:  # the workspace was copied from the cluster
         return "FORGOTTEN", ""
-    done = _call("squeue", "--noheader", "--states=all", "--format=%T|%R", "-j", *words_for(job))
-    if "Invalid job id" not in done.stderr:
-        _expect_success(done)
-    state, has_row, place = done.stdout.strip().rpartition("\n")[2].partition("|")
+    result = _call("squeue", "--noheader", "--states=all", "--format=%T|%R", "-j", *words_for(job))
+    if "Invalid job id" not in result.stderr:
+        _expect_success(result)
+    state, has_row, place = result.stdout.strip().rpartition("\n")[2].partition("|")
     return (state, place) if has_row else ("FORGOTTEN", "")
 
 
 def output_files(job: str) -> list[str]:
-    """Return the paths of a job's output and errors, or nothing if SLURM does not tell them.
+    """Return the paths of a job's stdout and stderr, or an empty list if they are unknown.
 
-    Only SLURM knows them, because options, variables, a script and a site's plug-in can all choose them.
+    The paths must be queried from SLURM, because options, environment variables, the script and a
+    site's plug-in can all set them.
     """
     if shutil.which("scontrol") is None:
         return []
     number, *cluster = words_for(job)
-    said = _call("scontrol", *cluster, "show", "job", number).stdout
-    files = list(dict.fromkeys(re.findall(r"^ *Std(?:Out|Err)=(.+)$", said, re.MULTILINE)))
+    output = _call("scontrol", *cluster, "show", "job", number).stdout
+    files = list(dict.fromkeys(re.findall(r"^ *Std(?:Out|Err)=(.+)$", output, re.MULTILINE)))
     # SLURM leaves a pattern such as %N in the path while it has not chosen the node.
     if any("%" in file for file in files):
         return []
@@ -133,7 +143,12 @@ def output_files(job: str) -> list[str]:
 def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[str, int]]:
     """Return `MaxMemPerCPU` and the defaults such as `DefMemPerCPU`, in MB, for each partition of a job.
 
-    What is unlimited is left out. If SLURM does not answer, that is everything: `sbatch` will say why.
+    Unlimited settings are omitted. If SLURM does not respond, no settings are returned, and
+    `sbatch` reports the problem later.
+
+    Args:
+        partitions: The comma-separated names of the partitions, or None for the default partition.
+        clusters: The value for SLURM's option `--clusters`, or None for the local cluster.
     """
     if shutil.which("scontrol") is None:
         return []
@@ -143,7 +158,7 @@ def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[s
     rows = _call(*command, "show", "partition").stdout.splitlines()
     if partitions:
         rows = [r for r in rows if r.partition(" ")[0].partition("=")[2] in partitions.split(",")]
-    else:  # without a default one, a plug-in of the site chooses
+    else:  # if there is no default partition, a plug-in of the site chooses the partition
         rows = [row for row in rows if " Default=YES" in row] or rows
     config = _call(*command, "show", "config").stdout
     return [
@@ -154,8 +169,8 @@ def memory_settings(partitions: str | None, clusters: str | None) -> list[dict[s
 
 
 def _numbers(names: str, settings: str) -> dict[str, int]:
-    found = re.findall(rf"\b({names}) *= *([1-9]\d*)", settings)
-    return {name: int(value) for name, value in found}
+    matches = re.findall(rf"\b({names}) *= *([1-9]\d*)", settings)
+    return {name: int(value) for name, value in matches}
 
 
 def cancel(job: str) -> None:
@@ -168,7 +183,7 @@ def cancel(job: str) -> None:
 
 
 def cancel_named(name: str) -> None:
-    """Cancel this user's jobs that have a name.
+    """Cancel this user's jobs that are called `name`.
 
     Raises:
         ServiceUnavailable: SLURM refuses.
@@ -197,12 +212,14 @@ def requeue(job: str) -> None:
 def _call(
     *command: str, given: str = "", variables: Mapping[str, str] = {}
 ) -> subprocess.CompletedProcess[str]:
-    """Run a command of SLURM, without the variables that would mislead it or its job.
+    """Run a SLURM command, without the environment variables that would disturb it or its job.
 
-    A job inherits the environment of `sbatch`. It must not pass for a flow or a service of this host. Nor
-    may it inherit the allocation of a job in which it is submitted, as from a notebook: it would then have
-    two kinds of memory limits, which `srun` refuses. The user's filters for `squeue` and `scancel` could
-    hide the job.
+    A job inherits the environment of `sbatch`. Three kinds of variables are removed:
+
+    - Variables that would make the job look like a Prefect flow or a service of this host.
+    - The variables of an enclosing SLURM job, such as one that runs a notebook. With them, the new
+      job would have two kinds of memory limits, which `srun` rejects.
+    - The user's filters for `squeue` and `scancel`, which could hide the job.
     """
     hidden: tuple[str, ...] = ("PREFECT_", MARKER, "SQUEUE_", "SCANCEL_")
     if "SLURM_JOB_ID" in os.environ:
@@ -217,6 +234,6 @@ def _call(
     )
 
 
-def _expect_success(done: subprocess.CompletedProcess[str]) -> None:
-    if done.returncode:
-        raise ServiceUnavailable(f"{' '.join(done.args)} has failed: {done.stderr.strip()}")
+def _expect_success(result: subprocess.CompletedProcess[str]) -> None:
+    if result.returncode:
+        raise ServiceUnavailable(f"{' '.join(result.args)} has failed: {result.stderr.strip()}")

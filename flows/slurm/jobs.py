@@ -1,16 +1,16 @@
-"""The files of a job in `WORKSPACE/jobs`, through which the login host and the job talk.
+"""The files of a job in `WORKSPACE/jobs`, through which the login host and the job communicate.
 
-The login host cannot write the ledger while a job has it, but all hosts can read these files. Each has a
-single writer, and is replaced whole, so none needs a lock:
+The login host cannot write the ledger while a job is using it, but all hosts can read these files.
+Each file has a single writer and is replaced atomically, so no locks are needed:
 
     study.json        the settings and points to run; written by the login host before it submits
     arrays.json       the options of the small jobs, if there are any; written with study.json
-    submission.json   SLURM's id of the job and its output files; written by the login host afterwards
-    progress.json     how far the job has come, and its error; written by the job
+    submission.json   the SLURM job ID and the output files; written by the login host afterwards
+    progress.json     the job's progress and error message; written by the job
 
-So a job gets its experiment from `study.json`. While an earlier job has the ledger, the login host
-plans with that job's copy of it (`ledger/snapshot.py`), which is as if both had been submitted
-together.
+A job reads its experiment from `study.json`. While an earlier job is using the ledger, the login
+host plans with that job's snapshot of the ledger (`ledger/snapshot.py`). The effect is the same as
+if both jobs had been submitted together.
 """
 
 from __future__ import annotations
@@ -38,20 +38,23 @@ from quorumlab.sim_core.system.folders.workspace import write_whole
 
 @dataclass(frozen=True)
 class Submission:
-    """What the login host knows of a job."""
+    """The record that the login host writes after it has submitted a job."""
 
     id: str
     name: str
     output_files: Sequence[str] = ()
-    """Where the job writes, if SLURM has told that. SLURM forgets it soon after the job's end."""
+    """The paths of the job's stdout and stderr, if SLURM has reported them.
+
+    They are stored because SLURM discards them soon after the job ends.
+    """
 
 
 @dataclass
 class JobProgress:
-    """What a job says about itself."""
+    """The progress record that a job writes."""
 
     name: str = ""
-    """The name of the job's experiment, once that is in the ledger."""
+    """The name of the job's experiment, once the experiment is in the ledger."""
     text: str = ""
     error: str = ""
     has_results: bool = False
@@ -66,7 +69,7 @@ class Job:
 
     @classmethod
     def new(cls, workspace: Path) -> Job:
-        """Choose a folder. Their names sort by time."""
+        """Return a job with a new folder name. The names sort by creation time."""
         return cls(_folder_of_jobs(workspace) / f"{time.time_ns() // 10**6}-{os.getpid()}")
 
     @property
@@ -76,7 +79,7 @@ class Job:
 
     @property
     def ray_logs(self) -> Path:
-        """The folder for the output of small jobs, and for the logs of a Ray that has failed."""
+        """The folder for the output of small jobs, and for Ray's logs after a failure."""
         return self.folder / "ray"
 
     @property
@@ -86,7 +89,7 @@ class Job:
 
     @property
     def progress(self) -> JobProgress:
-        """What the job has last reported."""
+        """The progress that the job last reported."""
         has_begun = (self.folder / "progress.json").exists()
         return JobProgress(**self._read("progress")) if has_begun else JobProgress()
 
@@ -98,16 +101,16 @@ class Job:
 
     @property
     def name(self) -> str:
-        """The name of its experiment."""
+        """The name of the job's experiment."""
         return self.progress.name or self.submission.name
 
     @property
     def cancel_command(self) -> str:
-        """What a user types to cancel it."""
+        """The shell command that cancels the job."""
         return shlex.join(["scancel", *client.words_for(self.submission.id)])
 
     def is_active(self) -> bool:
-        """Return whether the job waits or runs. If SLURM does not answer, it counts as active."""
+        """Return whether the job is pending or running, or True if SLURM does not respond."""
         if self.progress.has_results:
             return False
         with suppress(ServiceUnavailable):
@@ -115,7 +118,7 @@ class Job:
         return True
 
     def note(self, record: Submission | JobProgress) -> None:
-        """Store one of the two records. Each has a single writer."""
+        """Write `submission.json` or `progress.json`. Each file has a single writer."""
         name = "submission" if isinstance(record, Submission) else "progress"
         write_whole(self.folder / f"{name}.json", msgspec.json.encode(record))
 
@@ -131,7 +134,7 @@ class Job:
         write_whole(self.folder / "study.json", json.dumps(as_stored(config, points)))
 
     def study(self) -> tuple[ExperimentConfig, list[Point]]:
-        """Return what `store` was given."""
+        """Return the configuration and the points that were passed to `store`."""
         stored = self.stored()
         config = experiment_config(stored["config"] | {"workspace": self.workspace})
         return config, [Point(**point) for point in stored["points"]]
@@ -141,7 +144,7 @@ class Job:
         return self._read("study")
 
     def remove(self) -> None:
-        """Remove its records and Ray's logs. A file that a user has put beside them stays."""
+        """Remove the job's records and Ray's logs. Other files in the folder are kept."""
         if self.ray_logs.exists():
             shutil.rmtree(self.ray_logs)
         for name in ("submission", "progress", "study", "arrays"):
@@ -174,15 +177,17 @@ def jobs_of(workspace: Path, name: str | None = None) -> list[Job]:
 
 
 def active_jobs(workspace: Path, name: str | None = None) -> list[Job]:
-    """Return the jobs that wait or run."""
+    """Return the jobs that are pending or running."""
     return [job for job in jobs_of(workspace, name) if job.is_active()]
 
 
 def versions_of_jobs(workspace: Path) -> set[str]:
     """Return the stored versions of the jobs whose experiments are not in the ledger yet."""
     studies = (job.stored() for job in jobs_of(workspace) if not job.progress.name)
-    every = (v for s in studies for v in (s["config"], *(p["settings"] for p in s["points"])))
-    return {values["frozen"] for values in every if values.get("frozen")}
+    all_settings = (
+        v for s in studies for v in (s["config"], *(p["settings"] for p in s["points"]))
+    )
+    return {values["frozen"] for values in all_settings if values.get("frozen")}
 
 
 def _folder_of_jobs(workspace: Path) -> Path:

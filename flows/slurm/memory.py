@@ -1,12 +1,12 @@
-"""Ask for enough memory for quorumlab itself, unless the user or the site already does.
+"""Request enough memory for quorumlab itself, unless the user or the site has set enough.
 
 Each site sets the memory of a job that asks for none, and some give only 256 MB for each CPU. The
 command alone needs more, so SLURM would kill such a job in its first seconds. For example, with that
 default, `--cpus-per-task=4` gets `--mem-per-cpu=768M`. With a default of 4 GB, nothing is added, because
 a fixed request would take memory away from the model.
 
-Too large a request keeps a job from starting. So nothing is added either if the options leave open how
-many CPUs a node gives. A job that then has too little says so at its start.
+Too large a request keeps a job from starting. So no request is added if the options do not
+determine the number of CPUs per node. If such a job has too little memory, it warns when it starts.
 """
 
 from __future__ import annotations
@@ -21,16 +21,18 @@ from quorumlab.flows.slurm import client
 from quorumlab.sim_core.errors import ConfigurationError
 
 FOR_THE_COMMAND_MB = 2048
-"""With Prefect, Great Expectations, MLflow and the figures, or with Ray's own processes."""
+"""The memory for the command with Prefect, Great Expectations, MLflow and the figures, or for
+Ray's system processes."""
 WITHOUT_RESULTS_MB = 1536
-"""So that amount has room for the results of about 200,000 runs."""
+"""The memory for the command without any results. The difference from `FOR_THE_COMMAND_MB` holds
+the results of about 200,000 runs."""
 FOR_A_WORKER_MB = 256
-"""With a small model that has imported Mesa."""
+"""The memory for one worker with a small model that imports Mesa."""
 CHOSEN_BY = ("SBATCH_MEM_PER_CPU", "SBATCH_MEM_PER_NODE", "SBATCH_MEM_PER_GPU")
 
 
 class _Options(argparse.ArgumentParser):
-    """The options of `sbatch` on which a job's memory depends. It accepts abbreviations too."""
+    """A parser for the `sbatch` options that affect a job's memory. It accepts abbreviations."""
 
     def __init__(self) -> None:
         super().__init__(add_help=False)
@@ -51,42 +53,49 @@ class _Options(argparse.ArgumentParser):
 
 
 def memory_options(given: Sequence[str], run_mb: float = 0.0, results_mb: float = 0.0) -> list[str]:
-    """Return the option to add to the user's options for `sbatch`, if their job would get too little.
+    """Return a memory option for `sbatch` if the job would get too little, or an empty list.
 
-    `run_mb` is what the user has reserved for a run. A node must have room for one such run.
-    `results_mb` is what the command needs for the runs and points of this experiment.
+    Args:
+        given: The user's options for `sbatch`.
+        run_mb: The memory that the user has reserved for a run. One run must fit on a node.
+        results_mb: The memory that the command needs for the runs and points of this experiment.
     """
     has_chosen = any(w.startswith("--mem") and not w.startswith("--mem-bind") for w in given)
     if has_chosen or any(name in os.environ for name in CHOSEN_BY):
         return []
-    own, _ = _Options().parse_known_args(given)
-    n_cpus = _cpus_of_a_node(own)
+    parsed, _ = _Options().parse_known_args(given)
+    n_cpus = _cpus_of_a_node(parsed)
     if n_cpus is None:
         return []
     for_command = max(FOR_THE_COMMAND_MB, WITHOUT_RESULTS_MB + results_mb)
     needed = math.ceil((for_command + max(FOR_A_WORKER_MB * n_cpus, run_mb)) / n_cpus)
     partitions = client.memory_settings(
-        own.partition or os.environ.get("SBATCH_PARTITION"),
-        own.clusters or os.environ.get("SBATCH_CLUSTERS"),
+        parsed.partition or os.environ.get("SBATCH_PARTITION"),
+        parsed.clusters or os.environ.get("SBATCH_CLUSTERS"),
     )
     # Above this limit, SLURM would give the job more CPUs than its user has asked for.
-    needed = min([needed, *(each.get("MaxMemPerCPU", needed) for each in partitions)])
-    usual = max((_per_cpu(each, n_cpus) for each in partitions), default=math.inf)
-    return [f"--mem-per-cpu={needed}M"] if usual < needed else []
+    needed = min([needed, *(settings.get("MaxMemPerCPU", needed) for settings in partitions)])
+    site_default = max((_per_cpu(settings, n_cpus) for settings in partitions), default=math.inf)
+    return [f"--mem-per-cpu={needed}M"] if site_default < needed else []
 
 
-def _cpus_of_a_node(own: argparse.Namespace) -> int | None:
+def _cpus_of_a_node(parsed: argparse.Namespace) -> int | None:
     def count(text: str | None) -> int:
         return max(1, int(text)) if text and text.isdecimal() else 1
 
-    has_free_tasks = count(own.ntasks) > 1 and not own.ntasks_per_node
-    if has_free_tasks or own.cpus_per_gpu or own.exclusive or "SBATCH_EXCLUSIVE" in os.environ:
+    has_free_tasks = count(parsed.ntasks) > 1 and not parsed.ntasks_per_node
+    if (
+        has_free_tasks
+        or parsed.cpus_per_gpu
+        or parsed.exclusive
+        or "SBATCH_EXCLUSIVE" in os.environ
+    ):
         return None
-    return max(count(own.cpus_per_task) * count(own.ntasks_per_node), count(own.mincpus))
+    return max(count(parsed.cpus_per_task) * count(parsed.ntasks_per_node), count(parsed.mincpus))
 
 
 def _per_cpu(settings: Mapping[str, int], n_cpus: int) -> float:
-    if "DefMemPerGPU" in settings:  # it is usually large, and our request would replace it
+    if "DefMemPerGPU" in settings:  # this default is usually large, and a request would replace it
         return math.inf
     if "DefMemPerCPU" in settings:
         return settings["DefMemPerCPU"]

@@ -1,4 +1,4 @@
-"""Keep Ray running on one node of a job, until this program's input ends.
+"""Keep Ray running on one node of a job, until this program's standard input is closed.
 
 python -m quorumlab.flows.slurm.node HOST:PORT NAME_OF_THE_HEAD FOLDER_FOR_LOGS
 """
@@ -23,16 +23,27 @@ from quorumlab.flows.slurm.allocation import FAILED, READY, cpus_of_this_node, m
 MAX_FAILED_STARTS = 3
 HAS_STARTED = b"Ray runtime started"
 MARKER = "QUORUMLAB_RAY_NODE"
-"""Identifies the processes of this node's Ray, also when their parent has died."""
+"""The environment variable that identifies this node's Ray processes, even after their parent
+has died."""
 
 
 class Node:
-    """Starts Ray again if it ends, as it does when the head is out of reach for a minute."""
+    """Runs Ray on this node, and restarts Ray if it exits.
+
+    Ray exits, for example, when the head node is unreachable for a minute.
+    """
 
     def __init__(
         self, address: str, logs: Path, *, is_head: bool = False, labels: Mapping[str, str] = {}
     ) -> None:
-        """Start nothing yet. If Ray fails, its logs are copied to the folder `logs`."""
+        """Configure the node. Ray is not started until `serve` is called.
+
+        Args:
+            address: The address of the head node, as HOST:PORT.
+            logs: The folder to which Ray's logs are copied if Ray fails.
+            is_head: Whether this node is the head node.
+            labels: The Ray labels of this node.
+        """
         self._address = address
         self._logs = logs
         self._is_head = is_head
@@ -43,7 +54,7 @@ class Node:
 
     @property
     def was_stopped(self) -> bool:
-        """Whether the node was told to end."""
+        """Whether `stop` has been called."""
         return self._stopping.is_set()
 
     def stop(self) -> None:
@@ -62,7 +73,7 @@ class Node:
                 if self._stopping.wait(1.0):  # SLURM may have signalled Ray first
                     return
                 self._keep_logs("has ended" if has_started else "has failed to start")
-                if has_started and self._is_head:  # its cluster is lost with it
+                if has_started and self._is_head:  # the cluster does not survive its head
                     return
                 n_failures = 0 if has_started else n_failures + 1
         finally:
@@ -84,7 +95,7 @@ class Node:
         return not self._stopping.is_set()
 
     def _run_ray(self) -> bool:
-        """Run Ray until it ends or the job does, and return whether it had started."""
+        """Run Ray until it exits or the job ends, and return whether Ray had started."""
         output = self._folder / f"{self._name}.log"
         has_started = False
         mark = f"{self._folder} {self._name}"
@@ -110,23 +121,23 @@ class Node:
     def _command(self) -> list[str]:
         port = self._address.rpartition(":")[2]
         memory = memory_of_this_node()
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            client = f"--ray-client-server-port={free.getsockname()[1]}"
-        of_head = "--head", f"--port={port}", client, "--include-dashboard=false"
-        of_memory = [f"--memory={memory << 20}"] if memory else []
+        with socket.create_server(("127.0.0.1", 0)) as free_socket:
+            client_option = f"--ray-client-server-port={free_socket.getsockname()[1]}"
+        head_options = "--head", f"--port={port}", client_option, "--include-dashboard=false"
+        memory_options = [f"--memory={memory << 20}"] if memory else []
         return [
             *(sys.executable, "-P", "-u", "-m", "quorumlab.flows.cli.main"),
             *("ray", "start", "--block"),
-            *(of_head if self._is_head else [f"--address={self._address}"]),
+            *(head_options if self._is_head else [f"--address={self._address}"]),
             f"--num-cpus={cpus_of_this_node()}",  # Ray would count the whole machine
-            *of_memory,
-            f"--temp-dir={self._folder / 'ray'}",  # or a node would use the path of the head
+            *memory_options,
+            f"--temp-dir={self._folder / 'ray'}",  # the default is the head node's path
             f"--labels={','.join(map('='.join, self._labels.items()))}",
             "--object-store-memory=200000000",
             *("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0"),
         ]
 
-    def _keep_logs(self, what: str) -> None:
+    def _keep_logs(self, event: str) -> None:
         self._logs.mkdir(parents=True, exist_ok=True)
         for file in (
             *self._folder.glob("*.log"),
@@ -134,7 +145,7 @@ class Node:
         ):
             if "worker" not in file.name and file.is_file() and file.stat().st_size:
                 shutil.copy(file, self._logs)
-        print(f"Ray {what} on {self._name}. Its logs are in {self._logs}", file=sys.stderr)
+        print(f"Ray {event} on {self._name}. Its logs are in {self._logs}", file=sys.stderr)
 
 
 def _kill_all(mark: str) -> None:
@@ -146,7 +157,13 @@ def _kill_all(mark: str) -> None:
 
 
 def main(address: str, head: str, logs: str) -> None:
-    """Be a node until the input ends."""
+    """Run Ray on this node until standard input is closed.
+
+    Args:
+        address: The address of the head node, as HOST:PORT.
+        head: The SLURM name of the node that becomes the head node.
+        logs: The folder in which each node saves Ray's logs if Ray fails.
+    """
     name = os.environ["SLURMD_NODENAME"]
     Node(address, Path(logs, name), is_head=name == head).serve(until=lambda: os.read(0, 1))
 

@@ -15,10 +15,13 @@ USUAL_OPTIONS = (
     "--open-mode=append",
     "--export=ALL",
 )
-"""Warn of the time limit, and outlive a node. Keep the variables with which the study was checked, even
-if a profile sets SBATCH_EXPORT=NONE."""
+"""The options that every job gets.
+
+The job receives a signal before its time limit, and survives the failure of a node. It inherits the
+environment with which the study was checked, even if a profile sets SBATCH_EXPORT=NONE.
+"""
 QUIET_OPTIONS = ("--quiet", "-Q")
-"""They are left out, because `sbatch` would not print the job's id."""
+"""These options are removed, because with them `sbatch` would not print the job ID."""
 REFUSED_OPTIONS = {
     "--wrap": "quorumlab writes the job's script",
     "--array": "executor.jobs=N submits an array of N jobs",
@@ -30,7 +33,7 @@ def split_options(options: str, key: str) -> list[str]:
     """Split the string of the setting `key` into arguments of `sbatch`.
 
     Raises:
-        ConfigurationError: the string has an open quote, or an option that quorumlab sets itself.
+        ConfigurationError: the string has an unclosed quote, or an option that quorumlab sets itself.
     """
     try:
         words = shlex.split(options)

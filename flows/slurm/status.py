@@ -1,6 +1,7 @@
-"""Say how jobs stand, from their files and from SLURM.
+"""Report the status of jobs, from their files and from SLURM.
 
-A running job has the ledger, and a waiting job's experiment is not in it yet.
+The ledger cannot provide this status: a running job holds the ledger, and the experiment of a
+pending job is not in the ledger yet.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ from quorumlab.sim_core.text.escaping import for_terminal
 
 HAS_ENDED = {"FORGOTTEN": "has ended", "FAILED": "has failed", "CANCELLED": "was cancelled"}
 MAY_BE_MEMORY = ("OUT_OF_MEMORY", "FAILED", "FORGOTTEN")
-"""The other states name another cause, such as a cancellation or the time limit."""
+"""The states in which a job may have run out of memory.
+
+The other states indicate a different cause, such as a cancellation or the time limit.
+"""
 
 
 def describe(job: Job) -> str:
@@ -40,7 +44,7 @@ def describe(job: Job) -> str:
         place = f"({error})"
     if state in client.ENDED:
         words = HAS_ENDED.get(state, f"has ended ({state})")
-    elif place.startswith("("):  # why it waits, such as `(Priority)`
+    elif place.startswith("("):  # the reason why the job is pending, such as `(Priority)`
         words = f"is {state.lower()} {place}"
     else:
         words = f"is {state.lower()} on {place}"
@@ -50,26 +54,28 @@ def describe(job: Job) -> str:
 
 
 def about_the_end(job: Job) -> list[str]:
-    """Return where to learn why a job has no results, and how to give it more memory.
+    """Return lines that explain how to find out why a job has no results, and how to add memory.
 
-    `squeue` forgets the reason after five minutes. Without these lines, the advice to resume would
-    submit a job that was killed for its memory again, with the same options.
+    `squeue` forgets the reason after five minutes. Without these lines, a user whose job ran out of
+    memory would follow the advice to resume, and submit it again with the same options.
     """
     number, *cluster = client.words_for(job.submission.id)
-    output = " and ".join(map(_short, job.submission.output_files)) or "its output file"
-    account = shlex.join(["sacct", "-j", number, *cluster, "--format=JobID,State,MaxRSS,ReqMem"])
+    output = " and ".join(map(_relative_path, job.submission.output_files)) or "its output file"
+    sacct_command = shlex.join(
+        ["sacct", "-j", number, *cluster, "--format=JobID,State,MaxRSS,ReqMem"]
+    )
     if _has_never_started(job):
-        return [f"it has not written {output}. To see why, run {account}"]
-    lines = [f"to see why: read {output}, or run {account}"]
+        return [f"it has not written {output}. To see why, run {sacct_command}"]
+    lines = [f"to see why: read {output}, or run {sacct_command}"]
     if _may_have_lacked_memory(job):
-        kept = _without_memory(shlex.split(job.stored()["config"]["executor"]["sbatch"]))
-        more = shlex.quote(f"executor.sbatch={shlex.join([*kept, '--mem=SIZE'])}")
-        lines.append(f"if it ran out of memory, resume with a SIZE such as 16G: {more}")
+        other_options = _without_memory(shlex.split(job.stored()["config"]["executor"]["sbatch"]))
+        override = shlex.quote(f"executor.sbatch={shlex.join([*other_options, '--mem=SIZE'])}")
+        lines.append(f"if it ran out of memory, resume with a SIZE such as 16G: {override}")
     return lines
 
 
-def _short(file: str) -> str:
-    """Return a path without the current folder."""
+def _relative_path(file: str) -> str:
+    """Return the path relative to the working directory, if it is inside that directory."""
     return file.removeprefix(f"{Path.cwd()}/")
 
 
@@ -80,7 +86,7 @@ def _has_never_started(job: Job) -> bool:
 
 
 def _may_have_lacked_memory(job: Job) -> bool:
-    if job.progress.error:  # a job that is killed for its memory has no chance to say why
+    if job.progress.error:  # a job that is killed for lack of memory cannot record an error
         return False
     try:
         return client.state_of(job.submission.id)[0] in MAY_BE_MEMORY
@@ -95,10 +101,12 @@ def _without_memory(options: list[str]) -> list[str]:
 
 
 def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
-    """Print how a job stands, and the commands for it."""
+    """Print a job's status, and the commands to follow, cancel or resume it."""
     lines = [describe(job)]
-    place = [] if job.workspace == workspace_folder() else ["--workspace", str(job.workspace)]
-    name = shlex.join([job.name, *place])
+    workspace_option = (
+        [] if job.workspace == workspace_folder() else ["--workspace", str(job.workspace)]
+    )
+    name = shlex.join([job.name, *workspace_option])
     if job.is_active():
         activity = ActivityFiles(job.workspace).read(job.name)
         if activity and " is running " in lines[0]:
@@ -113,22 +121,33 @@ def show_job(job: Job, console: Console, *, is_new: bool = False) -> None:
 
 
 def show_jobs(folder: Path, name: str | None, console: Console) -> bool:
-    """Print the jobs that have no results. Return whether the ledger can add nothing to that."""
+    """Print the status of the jobs that have no results.
+
+    Args:
+        folder: The workspace.
+        name: The experiment whose jobs to print, or None for all experiments.
+        console: The console to print to.
+
+    Returns:
+        True if the output is complete, because the ledger has no further experiments to show.
+    """
     latest = {job.name: job for job in reversed(jobs_of(folder, name))}
     jobs = [job for job in latest.values() if not job.progress.has_results]
     if not jobs:
         return False
     workspace = Workspace(jobs[0].workspace)
-    changed = dict[str, float]()
+    updated_at = dict[str, float]()
     is_taken = workspace.database.exists() and mark_of_other_host(workspace.folder)
     if workspace.has_ledger and (not is_taken or snapshot_to_read(workspace.database)):
         with opened(folder) as (_, ledger):
-            changed = {each.name: each.updated_at for each in ledger.experiments()}
+            updated_at = {
+                experiment.name: experiment.updated_at for experiment in ledger.experiments()
+            }
     for job in jobs:
-        if changed.get(job.name, 0) <= job.folder.stat().st_mtime or job.is_active():
+        if updated_at.get(job.name, 0) <= job.folder.stat().st_mtime or job.is_active():
             show_job(job, console)
-            if is_taken:  # the copy is older than what the job says
-                changed.pop(job.name, None)
-    if is_taken and changed and not name:
+            if is_taken:  # the ledger's snapshot is older than the job's progress record
+                updated_at.pop(job.name, None)
+    if is_taken and updated_at and not name:
         console.print("\nbefore the running job began:")
-    return name not in changed if name else not changed
+    return name not in updated_at if name else not updated_at

@@ -1,12 +1,13 @@
 """Submit a checked experiment as a job, and wait for it.
 
 The job's script only starts `quorumlab job FOLDER`. The experiment is in that folder (`jobs.py`), and the
-user's options are arguments of `sbatch`, so no text of the user's settings becomes a part of a script.
+user's options are arguments of `sbatch`, so no string from the user's settings is ever inserted
+into a script.
 
 - Submitting the same experiment again returns the job that is queued already. Another experiment of
   that name is refused.
-- Only one job can have the workspace. So each depends on the workspace's earlier jobs, and waits in the
-  queue, where it takes no nodes.
+- Only one job can use the workspace at a time. So each job depends on the workspace's earlier
+  jobs, and waits in the queue, where it occupies no nodes.
 
 A caller that needs the results, such as a deployed flow, waits for the job with `results_of`.
 """
@@ -45,9 +46,13 @@ from quorumlab.sim_core.versions.store import version_of
 FIRST_POLL_SECONDS = 2.0
 MAX_POLL_SECONDS = 30.0
 KEEP_SECONDS = 15.0
-"""Time after a report in which its caller can still load or judge the results."""
+"""How long the workspace stays locked after `results_of` exits, so that the caller can still load
+or check the results."""
 FOR_THIS_JOB: ContextVar[list[Job] | None] = ContextVar("for_this_job", default=None)
-"""`quorumlab.sbatch` is a job already. Its experiment goes into this list instead of the queue."""
+"""Set if the command already runs inside a job, as with `quorumlab.sbatch`.
+
+`submit` then appends the job to this list instead of queueing it.
+"""
 
 
 def is_for_slurm(config: ExperimentConfig) -> bool:
@@ -56,19 +61,21 @@ def is_for_slurm(config: ExperimentConfig) -> bool:
 
 
 def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job:
-    """Store an experiment with today's files, and queue it. If it is queued already, return that job.
+    """Store an experiment with the project's current files, and queue it.
+
+    If the same experiment is already queued, return the existing job.
 
     Raises:
-        UserError: SLURM refuses, or another experiment of its name is queued.
+        UserError: SLURM rejects the job, or another experiment with the same name is queued.
     """
     config = config.model_copy(update={"workspace": open_workspace(config.workspace).folder})
     job = Job.new(config.workspace)
-    own = FOR_THIS_JOB.get()
+    inline_jobs = FOR_THIS_JOB.get()
     options = _options(config, plan, job)
     arrays = array_commands(config.executor, plan, job)
-    if own is None:
+    if inline_jobs is None:
         client.expect_slurm()
-        queued = _queued(config, points, plan.name)
+        queued = _find_queued_job(config, points, plan.name)
         if queued is not None:
             return queued
     if arrays:
@@ -76,21 +83,25 @@ def submit(config: ExperimentConfig, points: Sequence[Point], plan: Plan) -> Job
     Preparation.of(load_model(config.model)).prepare(plan.configs)
     job.store(config, points, arrays)
     try:
-        number = client.sbatch(options, _script(job)) if own is None else os.environ["SLURM_JOB_ID"]
+        number = (
+            client.sbatch(options, _script(job))
+            if inline_jobs is None
+            else os.environ["SLURM_JOB_ID"]
+        )
     except BaseException:
         job.remove()
         raise
-    job.note(Submission(number, plan.name))  # at once, since SLURM may be slow to answer again
+    job.note(Submission(number, plan.name))  # immediately, because the next query may be slow
     job.note(Submission(number, plan.name, client.output_files(number)))
-    if own is not None:
-        own.append(job)
+    if inline_jobs is not None:
+        inline_jobs.append(job)
     return job
 
 
-def _queued(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job | None:
+def _find_queued_job(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job | None:
     jobs = active_jobs(config.workspace)
     for job in (job for job in jobs if job.name == name):
-        if _meaning(job.stored(), job) == _meaning(as_stored(config, points), job):
+        if _comparable_form(job.stored(), job) == _comparable_form(as_stored(config, points), job):
             return job
         raise ExperimentConflict(
             f"{name} has a job already, with other settings or files. Wait for it, choose another "
@@ -98,16 +109,18 @@ def _queued(config: ExperimentConfig, points: Sequence[Point], name: str) -> Job
         )
     if jobs and getattr(config, "fresh", False):
         raise ExperimentConflict(
-            f"fresh=true cannot rule out the runs that the job of {jobs[0].name} has yet to store. "
+            f"fresh=true cannot exclude the runs that the job of {jobs[0].name} has not stored "
+            "yet. "
             "Wait for that job, or choose another workspace"
         )
     return None
 
 
-def _meaning(study: dict[str, Any], job: Job) -> dict[str, Any]:
+def _comparable_form(study: dict[str, Any], job: Job) -> dict[str, Any]:
     """Return a stored study in a form that is equal for two submissions of the same experiment.
 
-    The job's own output makes a new version of the project, but one with the same inputs.
+    The job's output files create a new version of the project with the same inputs, so versions
+    are compared by their inputs.
     """
     version = version_of(job.workspace, study["config"])
     return study | {"config": study["config"] | {"frozen": version and version.meanings}}
@@ -128,23 +141,29 @@ def _in_shell(options: Sequence[str], script: str) -> str:
 
 
 def _options(config: ExperimentConfig, plan: Plan, job: Job) -> list[str]:
-    """Return the options of `sbatch`. The user's options come last, and so win."""
-    given = split_options(config.executor.sbatch, "executor.sbatch")
+    """Return the options of `sbatch`. The user's options come last, so they take precedence."""
+    user_options = split_options(config.executor.sbatch, "executor.sbatch")
     # The jobs of a workspace share one name, so that `singleton` lets them run one at a time.
     name = f"quorumlab-{content_hash(str(job.workspace.resolve()))[:8]}"
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-d", "--dependency", nargs="?")
-    own, given = parser.parse_known_args(given)
-    # `singleton` alone would miss the jobs that the user has named.
-    earlier = (client.words_for(each.submission.id)[0] for each in active_jobs(job.workspace))
-    after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), own.dependency])
+    parsed, user_options = parser.parse_known_args(user_options)
+    # `singleton` alone would miss the jobs to which the user has given another name.
+    earlier = (client.words_for(active.submission.id)[0] for active in active_jobs(job.workspace))
+    after = filter(None, ["singleton", *(f"afterany:{n}" for n in earlier), parsed.dependency])
     dependency = ",".join(after)
     # SLURM cannot mix "or" with "and". Such a job waits for the workspace's lock instead.
-    if "?" in (own.dependency or ""):
-        dependency = own.dependency
+    if "?" in (parsed.dependency or ""):
+        dependency = parsed.dependency
     results_mb = RUN_MB * (plan.n_in_all or len(plan.runs)) + POINT_MB * len(plan.labels)
-    memory = memory_options(given, largest_run_mb(plan.configs), results_mb)
-    return [f"--job-name={name}", f"--dependency={dependency}", *USUAL_OPTIONS, *memory, *given]
+    memory = memory_options(user_options, largest_run_mb(plan.configs), results_mb)
+    return [
+        f"--job-name={name}",
+        f"--dependency={dependency}",
+        *USUAL_OPTIONS,
+        *memory,
+        *user_options,
+    ]
 
 
 def _script(job: Job) -> str:
@@ -156,12 +175,16 @@ def _script(job: Job) -> str:
 
 @contextmanager
 def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
-    """Wait for a job, and keep the next one out of the workspace while the block reads its results.
+    """Wait for a job, then lock the workspace against the next job while the block reads results.
 
     If the wait is interrupted, the job is cancelled.
 
+    Args:
+        job: The job to wait for.
+        tell: A function that is called with each status message.
+
     Raises:
-        RunFailed: it has ended without results.
+        RunFailed: the job has ended without results.
     """
     try:
         _wait(job, tell)
@@ -176,25 +199,26 @@ def results_of(job: Job, tell: Callable[[str], object]) -> Iterator[None]:
     try:
         yield
     finally:
-        # The lock lasts as long as something refers to it. The timer does so for a while longer.
+        # The lock is held while any reference to it exists. The timer keeps a reference for
+        # KEEP_SECONDS.
         keeper = threading.Timer(KEEP_SECONDS, lambda: lock)
         keeper.daemon = True
         keeper.start()
 
 
-def _wait(job: Job, tell: Callable[[str], object]) -> None:
-    """Look at the job's file often, and ask SLURM ever more rarely."""
-    told = ""
+def _wait(job: Job, report: Callable[[str], object]) -> None:
+    """Wait for the job. Poll its progress file often, and query SLURM at growing intervals."""
+    last_reported = ""
     pause = FIRST_POLL_SECONDS
-    due = 0.0
+    next_query_at = 0.0
     while not job.progress.has_results:
-        if time.monotonic() >= due:
+        if time.monotonic() >= next_query_at:
             if not job.is_active():
                 return
             text = describe(job)
-            if text != told:
-                tell(text)
-                told = text
-            due = time.monotonic() + pause
+            if text != last_reported:
+                report(text)
+                last_reported = text
+            next_query_at = time.monotonic() + pause
             pause = min(1.1 * pause, MAX_POLL_SECONDS)
         time.sleep(0.5)
