@@ -37,7 +37,7 @@ output:
   bands: null # true: curves show the spread of the runs; null: only with uncertain inputs
   time: {unit: step, per_step: 1, start: null} # what a step means, such as a day
 
-# Inputs that each replicate draws anew; see docs/guides/uncertainty.md
+# Inputs for which each replicate draws new values; see docs/guides/uncertainty.md
 uncertainty:
   factors: null # KEY: {distribution: normal, mean: ..., sd: ...}
   table: null # a file with a draw in each row, or the name of a calibration

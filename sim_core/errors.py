@@ -314,15 +314,15 @@ class RayUnreachable(ServiceUnavailable):
 
 
 class RayNodeDiffers(ServiceUnavailable):
-    """A node of the Ray cluster has other libraries or data files than your machine.
+    """A node of the Ray cluster has different libraries or data files than your machine.
 
     This is an error only if the cluster has no other node that can execute the runs.
     """
 
     message = (
         "node {node} of the Ray cluster differs from this machine: {reason}. Install "
-        "the same libraries on every node, or name your model's in requirements=[...]. Put large data "
-        "files at the same paths"
+        "the same libraries on every node, or list your model's libraries in requirements=[...]. "
+        "Put large data files at the same paths"
     )
 
     def __init__(self, text: object = "", **fields: Any) -> None:
@@ -415,4 +415,4 @@ class MlflowUndeleted(ServiceUnavailable):
 
 
 class HasPassword(ValueError):
-    """A validator refuses a value that no message may repeat."""
+    """A validator rejects a value that contains a password, so messages must not show the value."""

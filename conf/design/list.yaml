@@ -1,3 +1,3 @@
-# Lists read side by side: the first values make the first point.
+# The lists are combined by position, as with zip: their first values make the first point.
 kind: list
 factors: null # KEY: [value, ...]

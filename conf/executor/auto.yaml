@@ -1,4 +1,4 @@
-# quorumlab starts Ray for large simulations, and worker processes for all others. While `quorumlab up` runs, an experiment joins its Ray if the experiment takes long, or if another experiment is running.
+# quorumlab starts Ray for large simulations, and worker processes for all others. While `quorumlab up` runs, an experiment uses the Ray cluster of `up` if the experiment takes long, or if another experiment is running.
 kind: auto
 address: auto # ray_cluster only
 min_nodes: null # smallest network for Ray; null: 1,000, or 1 in deployments and after `up`

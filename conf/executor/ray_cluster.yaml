@@ -8,4 +8,4 @@ object_store_mb: 128 # ignored: set by the cluster
 dashboard: false # ignored: set by the cluster
 max_in_flight: null # batches submitted at once; null: CPUs + 1
 partitions: 1 # processes to split one large network across
-wait_seconds: null # for a node that is large enough; null: 1,800 if the cluster may grow, else 0
+wait_seconds: null # how long to wait for a node that is large enough; null: 1,800 if the cluster may grow, else 0

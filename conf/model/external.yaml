@@ -7,15 +7,15 @@ program: null # FILE.py:NAME, MODULE:NAME, a script, a notebook, a command or a 
 run_as: null # command or program, for a command without braces; null: quorumlab tries the command
 python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
-# intervention: {step: 400, tax: 0.01} # offer a change in mid-run; see docs/guides/interventions.md
+# intervention: {step: 400, tax: 0.01} # change the model during a run; see docs/guides/interventions.md
 parameter_file: null # a JSON, YAML, TOML, INI or Python file that the model reads its parameters from
 templates: [] # text files with {{name}} and {{seed}}
-classes: {} # what builds an argument from nested parameters, such as {scenario: Scenario}
+classes: {} # the class that builds an argument from nested parameters, such as {scenario: Scenario}
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
 seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
 further_seeds: null # other parameters that each get a seed; null: those with a usual name
 stop_when: null # done, not running or never; null: not running, if that is a boolean
-check_seed: true # repeat one run by a plain script, and by the model's own run()
+check_seed: true # check the results by repeating one run with a plain script, and with the model's own run()
 isolation: null # fork, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
@@ -34,7 +34,7 @@ collect:
   names: [] # names for the values of a returned tuple, or the columns of a table without a header
   file: null # CSV or JSON file of results that each run writes
   patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}
-  again: null # read Mesa's reporters again after each step; null: if the model collects first
+  again: null # read Mesa's reporters again after each step; null: only if step() collects before it does anything else
   every: null # tables keep every Nth collection and the last; null: `agents` keeps the last, `model` keeps all
 
 simulation:

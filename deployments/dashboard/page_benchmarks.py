@@ -52,7 +52,7 @@ def show() -> None:
     if "import_seconds" in columns:
         st.caption(
             "A machine's speed changes from day to day. A verdict comes only from two versions "
-            "that were timed in turns, by `benchmark --against` or by a night."
+            "that were timed alternately, by `benchmark --against` or by a scheduled experiment."
         )
     for profile in case["profile"].dropna().tail(1):
         graph = ui.workspace().folder / profile / FLAME_GRAPH

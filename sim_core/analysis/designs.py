@@ -141,7 +141,7 @@ def shared_seed_doubt(config: Mapping[str, Any]) -> Doubt | None:
         return None
     return Doubt(
         "shared-seed",
-        "All points have the same random numbers, so together they show one outcome of chance",
+        "All points have the same random numbers, so together they show only one random outcome",
         advice="For a seed per point, set design.seed_per_point=true. "
         "If the model has no randomness, set comparison.deterministic=true",
     )

@@ -30,13 +30,13 @@ from quorumlab.sim_core.text.doubts import Doubt
 COPIED = Doubt(
     "intervention-without-effect",
     "Setting {subjects} changes no result on any seed. The model may have copied that attribute "
-    "earlier, as into its agents",
+    "earlier, for example into its agents",
     advice="To change the copies too, use a function: intervention.apply=FILE.py:NAME.",
 )
 IDLE_FUNCTION = Doubt(
     "intervention-without-effect",
     "{subjects} changes no result on any seed",
-    advice="The model may have copied what it sets earlier. Let it change the copies too.",
+    advice="The model may have already copied the values that the function sets. Change the copies in the function too.",
 )
 
 
@@ -72,9 +72,9 @@ def intervention_doubts(runs: Sequence[RunRecord]) -> Iterator[Doubt]:
     planned = [(run, step) for run in finished if (step := change_step(run)) is not None]
     missed = [(run, step) for run, step in planned if run.details.get(LENGTH, 0) <= step]
     if missed:
-        advice = "They count with their results all the same."
+        advice = "Their results are still included."
         if all(run.horizon <= step for run, step in missed):
-            advice = "Raise simulation.steps, or write intervention.step=null for never."
+            advice = "Raise simulation.steps, or set intervention.step=null for no intervention."
         text = f"{len(missed):,} of {len(planned):,} runs ended before their intervention"
         yield Doubt("intervention-not-reached", text, advice=advice)
     yield from _overwritten_parameters([run for run, _ in planned])

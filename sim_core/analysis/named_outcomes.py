@@ -203,7 +203,7 @@ def expect_outcomes(
             if any(isinstance(each, int | float) for each in settings):
                 continue
             if any(each is not ABSENT for each in settings):
-                raise ConfigurationError(f"the setting {operand} is no number", key=key)
+                raise ConfigurationError(f"the setting {operand} is not a number", key=key)
             is_doubtful = "(" in operand or similar_names(operand, known - {name}, likeness=0.8)
             if not (is_complete or is_doubtful):
                 continue

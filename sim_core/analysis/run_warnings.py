@@ -71,7 +71,7 @@ def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iter
         yield Doubt(
             "cut-off",
             f"the model can end by itself, but {len(cut_off):,} of {n_runs:,} runs were cut off at "
-            f"step {cut_off[0].horizon}, the default, so their results are not those at its end",
+            f"step {cut_off[0].horizon}, the default, so their results are not final",
             advice="Set simulation.steps: high enough for runs to end, or to the length that you want.",
         )
     if are_copies(records) and not (is_exact or uses_no_randomness(records)):

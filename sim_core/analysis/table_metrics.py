@@ -156,7 +156,7 @@ class TableMetrics:
         stepped = [part for part in metric.table.parts if part.stored.last_step]
         if metric.over_steps and not all(map(_has_all_steps, stepped)):
             raise UserError(
-                f"{name} is about all steps, but these runs have not kept their agents at every step",
+                f"{name} covers all steps, but these runs have not kept their agents at every step",
                 advice="Run them with collect.every=1",
             )
         at_end = self.plain_name(name)
@@ -207,7 +207,9 @@ class TableMetrics:
         column = _column(table, name) or name
         expect_known("column", [column], table.schema.names[1:], f"the table {table.name}")
         if pa.types.is_nested(table.schema.field(column).type):
-            raise UserError(f"{name} holds lists, which make no groups. Choose another column")
+            raise UserError(
+                f"{name} contains lists, which cannot be used for grouping. Choose another column"
+            )
         return column
 
     def _groups(self, table: RunTables, column: str) -> set[str | None]:

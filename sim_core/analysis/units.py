@@ -69,8 +69,8 @@ class Units:
             "units-differ",
             f"Left out, because the units differ between runs and cannot be converted: {listed(named)}",
             tuple(self.conflicts),
-            "Let the model use one unit. If these words are no units, "
-            "declare the real one: metrics.NAME.unit=UNIT",
+            "Let the model use one unit. If these words are not units, declare the real unit: "
+            "metrics.NAME.unit=UNIT",
         )
         return [doubt]
 

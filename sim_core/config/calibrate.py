@@ -145,7 +145,7 @@ class Observed(Frozen):
     reading: str = ""
     """A sentence that says which steps the rows of the table belong to."""
     notes: tuple[str, ...] = ()
-    """What else was chosen, converted or left out."""
+    """Notes on data that was selected, converted or left out."""
     doubts: tuple[Doubt, ...] = ()
     in_percent: tuple[str, ...] = ()
     """The metrics whose cells had a percent sign."""
@@ -195,9 +195,9 @@ class CalibrateConfig(Frozen):
         default_factory=dict
     )
     """What the values of the data are, for all metrics or for each metric. A `level`, the default,
-    is the state at that time, and a `total` is the sum over the row's period. If the data has
-    totals so far, use `running_total` if the model reports those too, and `running_total_of_steps`
-    if it reports the amount of each step."""
+    is the state at that time, and a `total` is the sum over the row's period. For
+    cumulative data, use `running_total` if the model also reports cumulative values, and
+    `running_total_of_steps` if the model reports the amount of each step."""
     time: str | None = None
     """The column that holds the times. With `none`, each row is one step. By default, quorumlab
     takes a column with dates or with a usual name, such as `step` or `day`."""

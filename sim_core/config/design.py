@@ -56,7 +56,7 @@ class SampledDesign(Frozen):
     seed: int | None = Field(None, ge=0, lt=2**31)
     """The seed from which the points are sampled. The default is `experiment.seed`."""
     seed_per_point: Added[bool] = False
-    """Whether each point gets random numbers of its own. Otherwise, replicates with the same number
+    """Whether each point gets different random numbers. Otherwise, replicates with the same number
     get the same random numbers at all points."""
     levels: int = Field(4, ge=2, le=1_000, multiple_of=2)
     """The number of values that `morris` takes from each range, including both bounds."""
@@ -69,7 +69,7 @@ class SampledDesign(Frozen):
 
 
 class OneAtATimeDesign(Frozen):
-    """The points are the configuration itself, and each factor at its two ends.
+    """The points are the configuration itself, and each factor at its low and high value.
 
     While one factor changes, the other factors keep their values.
     """
@@ -148,8 +148,8 @@ class ComparisonConfig(Frozen):
     effect: qalys}."""
     timing_seconds: Added[Annotated[float, Field(ge=0)] | None] = None
     """How long a scheduled study may spend on timing your model after its code has changed. 0 turns
-    the timing off. With null, the timing may take as long as that night's runs took, or a minute if
-    that is longer."""
+    the timing off. With null, the timing may take as long as the runs of that scheduled experiment
+    took, or a minute if that is longer."""
     where: Added[dict[str, Any]] = Field({}, max_length=50)
     """Limits the answer and the figures to the points with these values, as in {loss: 0.5, rule:
     [gossip, flood]}. All points are still simulated, stored and published."""
@@ -171,8 +171,8 @@ class UntilConfig(Frozen):
     """The metric in which to find the best point, as NAME:higher or NAME:lower. quorumlab gives
     more replicates only to the points that can still win."""
     within: Added[Positive | None] = None
-    """The difference that you do not care about, if you set `best`. quorumlab may choose any point
-    that is less than this behind the best point."""
+    """The largest difference that does not matter to you, if you set `best`. quorumlab may choose
+    any point whose difference from the best point is smaller than this."""
 
     @model_validator(mode="before")
     @classmethod

@@ -182,7 +182,7 @@ class LimitsConfig(Frozen):
     """quorumlab refuses to start an experiment if it estimates that the runs which execute at once
     need more memory than this. The default is the machine's memory."""
     attempts: int = Field(3, ge=1, le=100)
-    """How often quorumlab tries a run whose worker dies."""
+    """How many times quorumlab tries a run whose worker dies."""
 
 
 WITH_PASSWORD = re.compile(r"//[^/]*:.*@|password=")
@@ -190,7 +190,7 @@ MAX_COMMAND = 10_000
 
 
 class TimeConfig(Frozen):
-    """What a step means, for axes and sentences."""
+    """The duration of a step, for chart axes and sentences."""
 
     unit: str = Field("step", min_length=1, max_length=40)
     """The unit of time that charts and sentences use, such as `day`."""
@@ -234,7 +234,7 @@ class OrchestratorConfig(Frozen):
 
 
 class CallersPlace(Frozen):
-    """What a calling program has chosen in MLflow. What it has not chosen is empty."""
+    """The MLflow settings of the calling program. Settings that it has not made are empty."""
 
     run_id: str = Field("", pattern=r"^[\w-]*$")
     experiment_id: str = ""
@@ -248,7 +248,7 @@ class TrackingConfig(Frozen):
     uri: str | None = None
     """The URI of the MLflow server. The default is the value of MLFLOW_TRACKING_URI."""
     prefix: str = Field("", pattern=r"^/?([\w@+-][\w@+. -]*/)*[\w@+ -]*$", max_length=200)
-    """The text that quorumlab puts before the names of its experiments in MLflow. Databricks needs
+    """The prefix that quorumlab adds to the names of its experiments in MLflow. Databricks needs
     a folder here, such as `/Shared/`."""
     replicates: bool = False
     """Whether MLflow gets a child run for each replicate, below the run of its point."""

@@ -109,7 +109,7 @@ MAY_HAVE_BOUNDS = ("normal", "beta")
 class Distribution(Frozen):
     """A probability distribution. `mean` and `sd` describe the value itself, not its logarithm.
 
-    For a normal distribution, they are those before `low` and `high` cut it off.
+    For a normal distribution, `mean` and `sd` apply before it is truncated at `low` and `high`.
     """
 
     distribution: Literal[
@@ -118,7 +118,8 @@ class Distribution(Frozen):
     mean: float | None = None
     sd: Positive | None = None
     low: float | None = None
-    """A normal distribution is cut off at `low` and `high`, and a beta one stretched to them."""
+    """A normal distribution is truncated at `low` and `high`. A beta distribution is scaled to
+    that range."""
     mode: float | None = None
     high: float | None = None
     a: Positive | None = None

@@ -36,7 +36,7 @@ Names = Annotated[tuple[Annotated[str, Field(min_length=1)], ...], BeforeValidat
 
 
 class Figure(Frozen):
-    """What a chart shows. The words are those of seaborn and Altair."""
+    """What a chart shows. The field names follow seaborn and Altair."""
 
     x: str | None = None
     """A factor, `step`, or an outcome. The default is the strongest factor that has no other role."""
@@ -45,13 +45,14 @@ class Figure(Frozen):
     color: Names = Field((), max_length=3)
     """The factors that give each curve its colour, or `part`. In a heat map, the factor of the rows."""
     facet: Names = Field((), max_length=2)
-    """The factor that makes panels, or two for their columns and rows. `outcome` makes a panel for each `y`."""
+    """The factor that splits the chart into panels, or two factors for columns and rows.
+    `outcome` makes a panel for each `y`."""
     where: dict[str, Any] = Field({}, max_length=50)
     """The values of the points to draw, as in {loss: 0.5}."""
     relative_to: dict[str, Any] = Field({}, max_length=50)
     """The values of the control. Each run is divided by the control's run with the same seed."""
     kind: Literal["line", "heatmap", "box", "ecdf", "shares"] | None = None
-    """The kind of chart. The default is what suits the other fields."""
+    """The kind of chart. By default, quorumlab chooses it from the other fields."""
     log: Annotated[tuple[Literal["x", "y"], ...], BeforeValidator(_as_axes)] = ()
     """The logarithmic axes: `x`, `y` or `both`. By default, axes are logarithmic if their values need it."""
 

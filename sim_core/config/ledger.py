@@ -22,7 +22,7 @@ class LedgerBase(Frozen):
     segments_at_once: int = Field(500, ge=1, le=1_000)
     """The largest number of segments that wait to be written, and that one transaction commits."""
     statement_timeout_seconds: Positive | None = 600.0
-    """The time after which quorumlab stops a query that reads. Null sets no limit."""
+    """The time after which quorumlab stops a read query. Null sets no limit."""
     lock_timeout_seconds: Positive = 30.0
     """How long quorumlab waits for a lock or a free connection. PostgreSQL also ends a transaction
     that is idle for this long."""
@@ -99,11 +99,11 @@ class RetentionConfig(Frozen):
     """Workspace clean-up. Data needed to resume, verify or extend runs is always kept."""
 
     every_hours: Positive | None = None
-    """quorumlab cleans up the workspace at the end of a command, if so many hours have passed since
-    the last clean-up. With null, only `quorumlab clean` cleans up."""
+    """quorumlab cleans up the workspace at the end of a command, if this many hours have passed
+    since the last clean-up. With null, only `quorumlab clean` cleans up."""
     max_workspace_mb: int | None = Field(None, ge=1)
     """If the workspace is larger than this, a clean-up deletes the plots and tables of old
     experiments. Null sets no limit."""
     keep_days: float = Field(30.0, ge=0)
-    """The age at which an experiment counts as old. `quorumlab resume` makes its deleted plots and
-    tables again."""
+    """The age at which an experiment counts as old. `quorumlab resume` recreates its deleted plots
+    and tables."""

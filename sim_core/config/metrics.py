@@ -22,7 +22,7 @@ class MetricConfig(Frozen):
     """The description of a metric. It never affects a run."""
 
     better: Direction = Direction.NEITHER
-    """Says whether higher or lower values are better."""
+    """Whether higher or lower values are better."""
     unit: str = Field("", max_length=100)
     """The unit that tables, sentences and charts show."""
     title: str = Field("", max_length=200)
@@ -32,7 +32,8 @@ class MetricConfig(Frozen):
     share: bool = False
     """Whether the metric is a share or a score from 0 to 1."""
     main: bool = False
-    """If any metric is a main one, tables and comparisons show only the main ones by default."""
+    """Whether this is a main metric. If there are any main metrics, tables and comparisons show
+    only those by default."""
 
     @field_validator("phrase")
     @classmethod

@@ -29,8 +29,8 @@ class UncertaintyConfig(Frozen):
     """A file with one draw in each row, or the name of a calibration to draw from. Name each column
     of the file after a key or a parameter."""
     seeds: int = Field(1, ge=1, le=1_000)
-    """The number of runs for each draw. With more than one, quorumlab can tell the model's own
-    randomness from the effect of the inputs."""
+    """The number of runs for each draw. With more than one, quorumlab can separate the
+    model's randomness from the effect of the inputs."""
     content: str = Field(
         "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
     )

@@ -150,7 +150,7 @@ def _inconclusive(group: Sequence[Comparison], where: str, largest: Comparison) 
     if len(ways) == 1 and all(c.found.difference for c in group):
         text = f"seems {ways.pop()} than before {where}, but that is inconclusive"
     is_vague = largest.replicates_to_settle is None and largest.found.sd
-    advice = "add replicates to tell it from chance" if is_vague else largest.advice
+    advice = "add replicates to distinguish it from chance" if is_vague else largest.advice
     return (
         f"{as_subject(largest.words or largest.metric)} {text}{_example(group, largest)}; {advice}"
     )

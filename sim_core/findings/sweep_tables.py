@@ -231,7 +231,7 @@ def effects_table(sweep: Sweep) -> ReportTable:
         for effect in response.effects
         if response.constant is None and (effect.is_shown or len(effect.factors) == 1)
     ]
-    note = "share: of the variance of the runs. The smaller p, the less chance explains an effect; it allows for all other tests of effects"
+    note = "share: of the variance of the runs. The smaller p is, the less plausible it is that chance alone explains an effect; p is corrected for all other tests of effects"
     return ReportTable(
         "Effects of the factors", ("metric", "factors", "share", "p", "shape"), rows, note
     )

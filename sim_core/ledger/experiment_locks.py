@@ -162,7 +162,7 @@ class _AdvisoryLocks:
             with self._in_use, self._noticing_a_loss():
                 if self._connection is None:
                     self._connection = self._connect()
-                    LOG.info("PostgreSQL has the lock of %s again", self._experiment)
+                    LOG.info("the PostgreSQL lock of %s has been acquired again", self._experiment)
                 if self._has_turn:
                     self._lock_turn(self._connection)
                 else:
@@ -175,7 +175,8 @@ class _AdvisoryLocks:
         except (DBAPIError, PoolTimeout) as error:
             if self._connection is not None:
                 LOG.warning(
-                    "PostgreSQL has dropped the lock of %s, which is taken again when it answers: %s",
+                    "PostgreSQL has dropped the lock of %s, which will be acquired again when the "
+                    "server responds: %s",
                     self._experiment,
                     getattr(error, "orig", error),
                 )

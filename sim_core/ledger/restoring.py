@@ -59,7 +59,8 @@ def restore(
         lock_pointers(connection)
         if living_owners(connection, [run]) or horizons_in_use(ledger, run).keys() - horizons:
             raise ExperimentConflict(
-                f"another command is using run {spec.run_key[:12]}. Replay it when that has ended"
+                f"another command is using run {spec.run_key[:12]}. Replay the run when that "
+                "command has ended"
             )
         revoke(connection, [run])
         mended = {"state": State.FINISHED, "error": None, "detail": spec.detail}

@@ -134,7 +134,7 @@ class _SteppedRun:
         metrics = _numbers(self._call(self._model.step, state, self._generator(number)))
         if self._n_done and metrics.keys() != self._results.keys():
             raise ModelFailed(
-                f"step {number} returns other metrics than the step before: "
+                f"step {number} returns different metrics than the previous step: "
                 f"{listed(sorted(metrics.keys() ^ self._results.keys()))}. Return the same names "
                 "in every step, with None for an undefined value"
             )
@@ -195,7 +195,7 @@ def _saved(state: State) -> Arrays:
         if array is None or array.dtype.str not in ALLOWED_DTYPES:
             raise ModelFailed(
                 f"state[{shown(name)}] cannot be saved in a checkpoint: {shown(value)}. Use names "
-                "that are text, and values that are numbers or NumPy arrays of real numbers"
+                "that are strings, and values that are numbers or NumPy arrays of real numbers"
             )
         saved[f"{kind}:{name}"] = array
     arrays = [name for name, value in state.items() if _kind_of(value) == ARRAY]

@@ -84,8 +84,8 @@ class Activity:
         if self.has_later_rounds:
             text += " in this round"
         if n_late := sum(len(each.run_keys) for each in self.executing if each.is_late):
-            take = "takes" if n_late == 1 else "take"
-            text += f", without {n_late:,} that {take} much longer than usual"
+            noun = "run" if n_late == 1 else "runs"
+            text += f", not counting {n_late:,} unusually slow {noun}"
         return text
 
 

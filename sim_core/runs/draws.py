@@ -119,7 +119,8 @@ def check_draws(
             )
         if any(value != given[0] for value in given):
             raise ConfigurationError(
-                f"{key} is drawn, but the points also differ in it. Do one or the other", key=place
+                f"{key} is drawn, but the points also differ in it. Either draw it or sweep it",
+                key=place,
             )
         _expect_drawable(key, given[0], configs[0], place)
     distinct = list({id(drawn): drawn for drawn in draws}.values())

@@ -275,8 +275,8 @@ def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
     if getattr(one, "resources", None) == getattr(other, "resources", None):
         return ""
     return (
-        " apart from resources, which change no result. Let them follow what the model is given, "
-        "as in 'resources.cpus=${parameters.workers}', or set them in each point of a study"
+        " apart from resources, which change no result. Derive them from a parameter of the "
+        "model, as in 'resources.cpus=${parameters.workers}', or set them in each point of a study"
     )
 
 

@@ -27,8 +27,8 @@ PART = "part"
 Where = Mapping[str, Any]
 """A value, or a list of values, for each factor."""
 NO_SLICES = (
-    "a search, a calibration, a selection of the best point and a design for sensitivity answer for "
-    "all their points, so they have no slices"
+    "a search, a calibration, a selection of the best point and a design for sensitivity each "
+    "give one answer for all their points, so they have no slices"
 )
 SAME = 1e-9
 """The relative difference up to which two numbers are one value, as 0.1 + 0.2 and 0.3 are."""

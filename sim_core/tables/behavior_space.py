@@ -65,7 +65,9 @@ def as_table(rows: Sequence[Row]) -> list[Row] | None:
     table = [[RUN, *(row[0] for row in sheet.settings), STEP, *reporters]]
     for number, columns in runs:
         if sheet.reporters_in(columns) != reporters:
-            raise UserError(f"run {number} has other reporters than the first run. {AS_WRITTEN}")
+            raise UserError(
+                f"run {number} has different reporters than the first run. {AS_WRITTEN}"
+            )
         settings = [row[columns.start] for row in sheet.settings]
         table += [[number, *settings, *step] for step in sheet.steps_of(number, columns)]
     return table

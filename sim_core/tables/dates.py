@@ -62,7 +62,7 @@ def dates_of(
         what = (
             f"{shown(wrong)} is neither a number nor a date with a year"
             if wrong
-            else "has no dates of one kind"
+            else "has dates in mixed formats"
         )
         raise UserError(f"{texts.name} {what}. Write them like 2020-03-01", code="not-a-date")
     (_, dates), *others = readings.items()

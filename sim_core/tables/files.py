@@ -35,7 +35,7 @@ def joined(parts: Mapping[Path, Cells]) -> Cells:
         common = set(cells.names) & set(first.names)
         if 2 * len(common) <= max(len(cells.names), len(first.names)):
             raise UserError(
-                f"{first_path} and {path} have other columns ({listed(first.names)}; "
+                f"{first_path} and {path} have different columns ({listed(first.names)}; "
                 f"{listed(cells.names)}). Name only the files that belong together"
             )
     top = commonpath([path.absolute().parent for path in parts])

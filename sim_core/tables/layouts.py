@@ -136,7 +136,7 @@ LAYOUTS = (
     Layout(
         "BehaviorSpace's stats output",
         marks=(r"\[step\]", r"\(mean\).*"),
-        refusal="It has means, and no runs. Run the experiment with table output instead",
+        refusal="It contains means, not individual runs. Run the experiment with table output instead",
     ),
     Layout(
         "Mesa's batch_run",

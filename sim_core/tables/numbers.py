@@ -90,7 +90,7 @@ def _decimal_sign(column: pd.Series[str], cells: list[str], of_table: str | None
         cell, *others = error.args
     if others:
         raise UserError(
-            f"column {column.name!r} mixes decimal signs: {_place(column, cell)}, but "
+            f"column {column.name!r} mixes decimal separators: {_place(column, cell)}, but "
             f"{_place(column, others[0])}. Use one of them"
         )
     raise UserError(

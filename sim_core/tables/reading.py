@@ -227,7 +227,7 @@ class _Table:
                     points, [name]
                 )
             for name in groups[:2]:
-                choices[f"if {name} tells the runs apart"] = self._command(runs=[name])
+                choices[f"if {name} identifies the runs"] = self._command(runs=[name])
                 choices[f"if {name} is a setting"] = self._command([name], runs=[ROW])
             for name in named(CLOCKS, counters)[:1]:
                 choices["if each point is one run"] = self._command(step=name)

@@ -388,7 +388,7 @@ def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Itera
     for label, own in points.items():
         first = spellings.setdefault(tuple(map(_value, label.lower().split(","))), label)
         if first != label:
-            yield f"{first} and {label} count as two points. If they are one, spell them alike"
+            yield f"{first} and {label} count as two points. If they are the same point, use the same spelling"
         for metric in metrics:
             given = ((run.number, run.metrics[metric]) for run in own)
             values = {row: v for row, v in given if v is not None and math.isfinite(v)}

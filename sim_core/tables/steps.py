@@ -173,6 +173,6 @@ def clash(both: pd.DataFrame, what: str) -> UserError:
     return UserError(
         f"data rows {both.index[0]} and {both.index[1]} {what}. They differ in: "
         f"{listed(differing) or 'nothing'}. If one of these columns is a setting, add it to "
-        "--point, separated by a comma. If it tells replicates apart, add it to --seed. If it "
+        "--point, separated by a comma. If it identifies replicates, add it to --seed. If it "
         "counts steps, pass it as --step. Otherwise remove one row"
     )

@@ -121,12 +121,12 @@ class _Tally:
             self._add(self._open.pop())
         elif isinstance(event, yaml.ScalarEvent):
             if event.style and len(self._open) == 1:  # OmegaConf would parse the text again
-                raise ValueError("the whole file is one text. Remove the quotes around it")
+                raise ValueError("the whole file is a single string. Remove the quotes around it")
             self._add(self._anchored(event, Extent(characters=len(event.value))))
         elif isinstance(event, yaml.AliasEvent):
             named = self._anchors.get(event.anchor, Extent())  # the loader reports unknown ones
             if any(named is each for each in self._open):
-                raise ValueError(f"*{event.anchor} is part of itself. Remove it")
+                raise ValueError(f"*{event.anchor} refers to itself. Remove the reference")
             self._refuse_depth(named.depth)
             self._add(named)
 

@@ -124,7 +124,7 @@ def _panel(figure: Figure, source: Source) -> alt.TopLevelMixin:
     runs = values.with_values(_with_x(source, across), list(names), source.ledger)
     if len(theories) == len(names):
         raise UserError(
-            f"y: {some(theories)} is no result, but follows from the settings. "
+            f"y: {some(theories)} is not a result, but follows from the settings. "
             f"The results are {some(source.outcomes)}"
         )
     notes = [values.what_it_is(name, runs, source.series) for name in (*across, *names)]

@@ -61,7 +61,8 @@ def running_totals(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Ite
                 "{subjects} looks like a running total. Its values are then not independent, and the "
                 "intervals are too narrow",
                 (part.metric,),
-                "Set calibrate.series=running_total, or level if each value was measured anew",
+                "Set calibrate.series=running_total, or level if each value is a separate "
+                "measurement",
             )
 
 

@@ -137,8 +137,8 @@ def few_draws(fit: Fit) -> Iterator[Doubt]:
         key = max(wide, key=wide.__getitem__)
         yield Doubt(
             "not-converged",
-            "more runs would still narrow the intervals: a run of the model pins "
-            f"{key} down {wide[key]:.1f} times as closely as this fit does",
+            "more runs would still narrow the intervals: a single run of the model determines "
+            f"{key} {wide[key]:.1f} times as precisely as this fit does",
             tuple(wide),
             f"{more}. If you know how the data scatter, a noise model needs far fewer runs",
         )
@@ -185,7 +185,7 @@ def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iter
             "separate-peaks",
             f"the posterior of {some(list(map(short, peaked)))} has separate peaks, so a mean says little",
             tuple(map(short, peaked)),
-            "Look at the picture, and narrow the prior if you can rule a peak out",
+            "Look at the chart, and narrow the prior if you can rule a peak out",
         )
     is_ordered = [
         not isinstance(prior, list) and key not in peaked for key, prior in priors.items()

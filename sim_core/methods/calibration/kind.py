@@ -53,7 +53,8 @@ class CalibrationQuestions(Questions):
         """Refuse, and say what to do instead."""
         del records
         raise ConfigurationError(
-            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
+            f"{name} is a calibration, whose runs come from a search and are not a random sample. "
+            "To see its result: "
             f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
         )
 

@@ -171,7 +171,8 @@ def noise_model(
     for metric in metrics:
         if (noise := settings.get(metric, settings.get(EVERY_METRIC))) is None:
             raise ConfigurationError(
-                f"{metric} has none. Give every metric a noise, or none of them", key=PLACE
+                f"{metric} has no noise model. Give one to every metric, or to none of them",
+                key=PLACE,
             )
         columns = np.flatnonzero([each.metric == metric for each in data])
         own = [data[column] for column in columns.tolist()]

@@ -70,7 +70,8 @@ def in_periods(
     rises = _rises(found, is_rise=kind == "running_total")
     if kind == "running_total_of_steps" and _has_head_start(rises):
         notes.append(
-            f"its first value, {rises.pop(0).value:,.10g}, holds earlier times, and is only the starting point"
+            f"its first value, {rises.pop(0).value:,.10g}, includes earlier periods, and is only "
+            "the starting point"
         )
     return rises, notes, []
 
@@ -105,7 +106,7 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
     if any(each.sd for each in ordered):
         raise ConfigurationError(
             f"the sd of a running total does not say how its rises scatter. If each value of {metric} "
-            "was measured anew, set calibrate.series=level. Otherwise remove that column"
+            "is a separate measurement, set calibrate.series=level. Otherwise remove that column"
         )
     if len({each.step for each in ordered}) < len(ordered):
         raise ConfigurationError(
@@ -114,7 +115,8 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
     falls = sum(after.value < before.value for before, after in pairwise(ordered))
     if falls > max(1, len(ordered) / 5):
         raise ConfigurationError(
-            f"{metric} falls {falls} times, so it is no running total. Set calibrate.series=level or total"
+            f"{metric} falls {falls} times, so it is not a running total. Set "
+            "calibrate.series=level or total"
         )
     found = []
     first = 0

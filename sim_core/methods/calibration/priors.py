@@ -45,12 +45,13 @@ def _expect_nothing_else(config: ExperimentConfig, n_points: int) -> None:
     }
     if used := next((name for name, is_used in others.items() if is_used), None):
         raise ConfigurationError(
-            f"a calibration chooses its runs itself. Leave out {used}, and put all that is uncertain "
-            "into calibrate.factors"
+            f"a calibration chooses its runs itself. Leave out {used}, and put all uncertain "
+            "settings into calibrate.factors"
         )
     if not config.calibrate.content:
         raise ConfigurationError(
-            "it is read by commands and study files only", key="calibrate.data"
+            "the data file is read only when it is given in a command or a study file",
+            key="calibrate.data",
         )
 
 

@@ -152,8 +152,10 @@ def lost_times(found: Found, kept: Sequence[Observation]) -> list[Doubt]:
     n_kept = len({each.step for each in kept})
     if n_kept >= 0.9 * n_all:
         return []
-    text = f"the sum of {{subjects}} has only {n_kept:,} of {n_all:,} times, because a part has no value at the others"
-    advice = "If that means 0, add those rows. Otherwise, list fewer parts in calibrate.rows"
+    text = f"the sum of {{subjects}} has only {n_kept:,} of {n_all:,} times, because one of its parts has no value at the other times"
+    advice = (
+        "If a missing value means 0, add those rows. Otherwise, list fewer parts in calibrate.rows"
+    )
     return [Doubt("incomplete-sum", text, (kept[0].metric,), advice)]
 
 

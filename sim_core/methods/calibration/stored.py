@@ -121,7 +121,7 @@ def _expect_running_total(metric: str, rises: Array) -> None:
     )
     if len(rises) and (falls | is_flat).all():
         raise ConfigurationError(
-            f"the model's {metric} is no running total. If it is the amount of each step, set "
+            f"the model's {metric} is not a running total. If it is the amount of each step, set "
             "calibrate.series=running_total_of_steps",
             key="calibrate.series",
         )

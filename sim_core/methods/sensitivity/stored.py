@@ -223,8 +223,8 @@ def withheld(factors: Factors, name: str, samples: int) -> Iterator[str]:
     effects = (factor for factor in factors if isinstance(factor, ElementaryEffects))
     if faint := [f.factor for f in effects if f.noise and (f.mu_star.low or 0.0) <= f.noise]:
         yield (
-            f"Chance alone could explain the mu* of {listed(faint)}. Four times the replicates "
-            "halve what it explains"
+            f"Chance alone could explain the mu* of {listed(faint)}. With four times as many "
+            "replicates, this noise is halved"
         )
 
 

@@ -16,7 +16,7 @@ from quorumlab.sim_core.findings.point_tables import settings_in_words
 
 def ranges_of(results: ExperimentResults, metrics: Sequence[str]) -> Answer:
     """Return the lowest and the highest mean of each metric, and the factor that it varies most with."""
-    note = "These are the means of single points, so the extremes owe something to chance."
+    note = "These are the means of single points, so the extremes are partly due to chance."
     statements = tuple(map(Statement, _ranges(results, metrics)))
     return Answer("How do the results depend on the factors?", statements, (note,))
 

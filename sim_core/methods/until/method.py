@@ -51,7 +51,7 @@ class UntilMethod(Method):
             _check_selection(config, until.best, len(points))
         if config.uncertainty.is_set and (until.best or config.uncertainty.seeds > 1):
             raise ConfigurationError(
-                "with uncertain inputs, it takes only a target width, and "
+                "with uncertain inputs, the stopping rule supports only a target width, and needs "
                 "uncertainty.seeds=1. The chance of being best needs every draw at every point",
                 key="experiment.until",
             )
@@ -104,7 +104,7 @@ class UntilMethod(Method):
         found = f"{len(stops) - len(open_)} of {len(stops)} points reached the precision in experiment.until"
         yield f"{found}; not {', '.join(open_[:5])}" if open_ else found
         if any(0 in stops[label].half_widths.values() for label in open_):
-            yield "a metric that is the same in all replicates counts as precise from 72 on"
+            yield "a metric that is the same in all replicates counts as precise once there are 72 replicates"
         few = [s.replicates for s in stops.values() if s.reached and s.replicates <= FEW_RUNS]
         if few and not is_compared:  # otherwise the answer says so
             yield f"caution: {unseen_outcome(min(few), ALPHA)}"

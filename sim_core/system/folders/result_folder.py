@@ -319,7 +319,7 @@ def _is_same(path: Path, other: Path) -> bool:
 
 
 def _is_kept(name: str, kept: Path) -> str:
-    return f"{name} was not as quorumlab wrote it, and is written anew. Yours is now {kept}"
+    return f"{name} was changed or created outside quorumlab, and is written again. Yours is now {kept}"
 
 
 def _free_name(path: Path) -> Path:
