@@ -127,15 +127,37 @@ def _with_text_keys(value: Any) -> Any:
     return found | {NUMBER_KEYS: numbers} if numbers else found
 
 
-def _merged(default: Any, given: Any) -> Any:
+def _merged(default: Any, given: Any, key: str = "parameters") -> Any:
     """Merge the given values into the defaults, recursively.
 
     >>> _merged({"a": 1, "b": {"c": 2, "d": 3}}, {"b": {"c": 4}})
     {'a': 1, 'b': {'c': 4, 'd': 3}}
+
+    An override such as `parameters.loads.1=0.7` arrives as a dictionary, and sets an element of a list:
+
+    >>> _merged({"loads": [0.5, 0.5]}, {"loads": {"1": 0.7}})
+    {'loads': [0.5, 0.7]}
     """
+    if isinstance(default, list) and isinstance(given, dict) and "".join(given).isdecimal():
+        return _with_elements(default, given, key)
     if not _merges(default, given):
         return given
-    return default | {name: _merged(default.get(name), value) for name, value in given.items()}
+    return default | {
+        name: _merged(default.get(name), value, f"{key}.{name}") for name, value in given.items()
+    }
+
+
+def _with_elements(default: list[Any], given: Values, key: str) -> list[Any]:
+    elements = list(default)
+    for index, value in given.items():
+        if int(index) >= len(elements):
+            raise ConfigurationError(
+                f"the default list has {len(elements)} elements, and the first has the index 0. "
+                f"To change its length, set the whole list: '{key}=[...]'",
+                key=f"{key}.{index}",
+            )
+        elements[int(index)] = _merged(elements[int(index)], value, f"{key}.{index}")
+    return elements
 
 
 def _merges(default: Any, given: Any) -> bool:

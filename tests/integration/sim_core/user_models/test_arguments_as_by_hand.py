@@ -36,6 +36,9 @@ FILES = {
 
         def with_number(layout=Layout.ROW, seed=0):
             return {1: 9, 2: 10}[layout]
+
+        def with_rates(rates=(10, 20), seed=0):
+            return rates[0] + rates[1]
     """,
 }
 RATE = ("classes.settings=defaults", "parameters.settings.tax.rate=0.5")
@@ -76,3 +79,11 @@ def test_printed_wrapper_works(name, setting, by_hand):
     write({file: code})
     found = ran("--model", model, *[setting] * (not without), "check_seed=false")
     assert found.values("result") == [by_hand] * 2
+
+
+def test_index_sets_one_element_of_a_default_list():
+    model = ("--model", "calls.py:with_rates", "experiment.replicates=1", "check_seed=false")
+    assert ran(*model, "parameters.rates.1=5").runs[0]["metrics"]["result"] == 15
+    refused = attempt(*model, "parameters.rates.2=5")
+    assert "set the whole list: 'parameters.rates=[...]'" in refused.err
+    assert ran(*model, "parameters.rates=[1,2,5]").runs[0]["metrics"]["result"] == 3
