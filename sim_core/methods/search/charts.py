@@ -47,11 +47,12 @@ def trials_table(found: Optimisation) -> pd.DataFrame:
 
 def optimisation(found: Optimisation) -> alt.TopLevelMixin:
     """Return the value of each trial, and the best so far."""
-    colours, shapes = zip(*KINDS.values(), strict=True)
-    legend = alt.Legend(columns=2, title=None, symbolSize=80)
-    colour = alt.Color("kind:N", legend=legend).scale(domain=list(KINDS), range=colours)
-    shape = alt.Shape("kind:N", legend=legend).scale(domain=list(KINDS), range=shapes)
     table = trials_table(found)
+    kinds = [kind for kind in KINDS if kind in set(table["kind"])] or [TRIAL]
+    colours, shapes = zip(*(KINDS[kind] for kind in kinds), strict=True)
+    legend = alt.Legend(columns=2, title=None, symbolSize=80)
+    colour = alt.Color("kind:N", legend=legend).scale(domain=kinds, range=colours)
+    shape = alt.Shape("kind:N", legend=legend).scale(domain=kinds, range=shapes)
     label = metric_label(found.aim.metric, found.aim.meaning)
     base = alt.Chart(table).encode(colour)
     dots = base.mark_point(size=50, filled=True, opacity=0.9).encode(

@@ -28,7 +28,8 @@ def closer_look(sweep: Sweep, command: str) -> Iterator[NextStep]:
         ]
         keys = [word.partition("=")[0] for word in words]
         own = [key for key in keys if key.lstrip("+").removeprefix("parameters.") == factor.name]
-        if own:
+        # Without -m, the key only gives the base value of a design or a study.
+        if own and {"-m", "--multirun"} & set(words):
             words[keys.index(own[0])] = f"{own[0]}={listed}"
             yield NextStep("look closer:", tuple(words))
         else:

@@ -87,6 +87,13 @@ def test_prefect_gets_the_figure_of_the_answer(tmp_path, monkeypatch):
     assert sent == (tmp_path / "experiments/e/plots/over_cases.png").read_bytes()
 
 
+def test_closer_look_does_not_turn_the_base_value_of_a_design_into_a_list(tmp_path, monkeypatch):
+    install(monkeypatch, jump)
+    monkeypatch.chdir(tmp_path)
+    design = ("design=one_at_a_time", GRID[1], "script.x=0")
+    assert "to look closer, sweep script.x over" in call("run", *STUDY, *design, *QUICK).out
+
+
 def test_closer_look_can_be_followed(swept):
     _, *words = shlex.split(swept.partition("look closer:")[2])
     assert "mostly between 0.6 and 0.65" in call(*words, *QUICK).out
