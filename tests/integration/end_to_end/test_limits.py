@@ -31,7 +31,7 @@ YAML = {
     "aliases": (ALIASES, "line 6: more than 100,000 values"),
     # On ten lines, because the parser takes seconds to look ahead in one.
     "nesting": ("a: " + ("[" * 100 + "\n ") * 10 + "]" * 1_000, "line 1: nested more than 50 deep"),
-    "circle": ("a: &a [*a]", "line 1: *a is part of itself"),
+    "circle": ("a: &a [*a]", "line 1: *a refers to itself"),
     "size": ("a: " + "x" * 11 * 2**20, "larger than 10 MiB"),
 }
 READERS = {

@@ -91,7 +91,7 @@ def test_runs_are_reused_and_paired_only_for_the_same_seed():
         ([f"experiment.seeds=[{2**32}]", "program=m.py:unseeded"], "too large"),
         ([TWO, "experiment.replicates=5"], "experiment.seeds lists 2"),
         (["+study=both"], "experiment.seeds lists 2"),
-        ([TWO, "parameters.seed=1"], "Leave it out"),
+        ([TWO, "parameters.seed=1"], "Do not set the parameter too"),
         (
             [TWO, "parameters.a=1,2", "experiment.until={best: 'y:higher', within: 1}"],
             "needs new seeds",

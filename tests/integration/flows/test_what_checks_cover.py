@@ -58,8 +58,8 @@ def benchmark(*settings, against="before"):
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        ("self.day % 2", "0", "the table boats has other cells"),
-        ("calm", "storm", "the file log.txt has other content"),
+        ("self.day % 2", "0", "the table boats has different cells"),
+        ("calm", "storm", "the file log.txt has different content"),
         ("1 * self", "self", "fish, the file log.txt, the table boats."),
     ],
 )

@@ -113,10 +113,16 @@ def test_metric_that_differs_from_itself_is_not_blamed_on_the_version():
 @pytest.mark.parametrize(
     ("old", "new", "more", "code", "message"),
     [
-        (walk(), walk(), ["--against", "v9"], 2, "'v9' is not an experiment in workspace, and not a git"),
+        (
+            walk(),
+            walk(),
+            ["--against", "v9"],
+            2,
+            "'v9' is not an experiment in workspace, and not a git",
+        ),
         (walk(), walk(), ["--against", "HEAD", "--repeat", "1"], 2, "too few to decide"),
         (walk(), walk(), ["--baseline", "old.json"], 2, "Use --against"),
-        (None, walk(), ["--against", "HEAD"], 2, "git has no walk.py"),
+        (None, walk(), ["--against", "HEAD"], 2, "walk.py does not exist in this git revision"),
         ("import nowhere", walk(), ["--against", "HEAD"], 2, "in HEAD ("),
         (walk(change="/ 0"), walk(), ["--against", "HEAD"], 1, "steps=12 fails in HEAD ("),
         (walk(), walk(change="/ 0"), ["--against", "HEAD"], 1, "steps=12 fails: ZeroDivision"),

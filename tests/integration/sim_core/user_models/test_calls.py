@@ -233,7 +233,7 @@ def test_what_stepping_leaves_out_is_named(project):
     found = warnings_of(project.run("m.py:Unprepared", is_checked=True))
     for text in (
         "setup() is not called",
-        "run() is not used, and a try failed: AttributeError",
+        "run() is not used, and a trial call failed: AttributeError",
         "after `done` was true",
     ):
         assert text in found

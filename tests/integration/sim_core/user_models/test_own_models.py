@@ -249,7 +249,7 @@ def test_code_that_is_imported_later_counts_too(run: Run, tmp_path: Path) -> Non
         ("herd.py:Herd", ["growth=1"], "parameters.growth=VALUE"),
         ("no.module:f", [], "No module named 'no'"),
         ("herd.py:Herd", ["parameters.groth=1"], "no parameter 'groth': did you mean growth"),
-        ("herd.py:area", ["parameters.width=1", "simulation.steps=7"], "has no step"),
+        ("herd.py:area", ["parameters.width=1", "simulation.steps=7"], "is not run step by step"),
     ],
 )
 def test_mistakes_are_found_before_anything_starts(

@@ -192,7 +192,7 @@ def test_time_courses(relative_to):
         ({"x": "churn", "color": "fanuot"}, r"did you mean fanout\?"),
         ({"x": "chrun"}, r"did you mean churn\?"),
         ({"x": "churn", "y": "cots"}, r"did you mean cost\?"),
-        ({"x": "churn", "y": "fanout"}, "fanout is no result"),
+        ({"x": "churn", "y": "fanout"}, "fanout is not a result"),
         ({"x": "churn", "where": {"churn": 1}}, "all these points have the same churn"),
         ({"x": "churn", "color": "y", "kind": "heatmap"}, "x and color are the two factors"),
         ({"x": "churn", "relative_to": {"churn": [0, 1]}}, "so that each point has one control"),

@@ -83,7 +83,7 @@ def test_resumed_runs_equal_a_plain_loop(tmp_path, tank):
         (None, [{}], "first_state() has returned None"),
         ({}, [None], "step() has returned None"),
         ({}, [{"x": "many"}], "one number for each metric"),
-        ({}, [{"x": 1}, {"y": 1}], "step 2 returns other metrics than the step before: x, y"),
+        ({}, [{"x": 1}, {"y": 1}], "step 2 returns different metrics than the previous step: x, y"),
     ],
 )
 def test_what_cannot_be_stored_is_named(tmp_path, tank, state, metrics, message):

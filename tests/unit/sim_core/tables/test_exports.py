@@ -263,7 +263,7 @@ def test_spreadsheet_without_its_steps_has_the_final_values(is_new):
     [
         (True, lambda rows: rows[:-1], "run 1 ended at step '2', but its values end at step '1'"),
         (True, lambda rows: [*rows, [], ["", 7, 7]], "run 1 ended at step '2'"),
-        (True, lambda rows: [row[:-1] for row in rows], "run 4 has other reporters"),
+        (True, lambda rows: [row[:-1] for row in rows], "run 4 has different reporters"),
         (True, lambda rows: rows + rows, "several experiments"),
         (False, lambda rows: [*rows, ["", 7, 7]], "run 1 has several rows of final values"),
         (False, lambda rows: rows[1:], r"lacks the row \[run number\]"),

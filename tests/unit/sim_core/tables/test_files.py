@@ -191,7 +191,7 @@ def test_seeds_that_one_point_lacks_are_named_in_the_sentence():
         ("p,step,x a,1,1 a,2,2 b,1,8 b,2,9", "--point p", "(?s)steps are not replicates.*--seed"),
         ("p,seed,k,x a,1,1,1 a,1,2,2 b,2,1,8 b,2,2,9", "", "(?s)differ in k.*--step k"),
         ('p,x a,"1,234" a,"1,240" b,"1,300" b,999', "", "1,234 is ambiguous"),
-        ("p;x a;0,5 a;0.6 b;0,7 b;0,8", "", "mixes decimal signs"),
+        ("p;x a;0,5 a;0.6 b;0,7 b;0,8", "", "mixes decimal separators"),
         ("p;x a;0.5 a;4.201.771 b;0.7 b;0.8", "", "data row 2 has '4.201.771'"),
         ("a,1 a,2 b,8 b,9", "", "no header"),
         ('p,x a,1 "a,2 b,8 b,9', "", "quote in line 3"),

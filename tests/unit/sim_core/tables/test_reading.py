@@ -69,10 +69,10 @@ def test_expression_sums_up_the_customers_in_another_way():
     [
         (VANS.rename(columns={"van_id": "k"}), "for the mean of each run's rows"),
         (VANS.drop(columns="van_id"), "for the mean of each run's rows"),
-        (VANS.rename(columns={"replication": "batch"}), "if batch tells the runs apart"),
+        (VANS.rename(columns={"replication": "batch"}), "if batch identifies the runs"),
         (
             VANS.rename(columns={"replication": "batch"}).drop(columns="van_id"),
-            "if batch tells the runs apart",
+            "if batch identifies the runs",
         ),
     ],
 )
@@ -222,7 +222,10 @@ def test_own_table_of_runs_needs_no_options():
 
 @pytest.mark.parametrize(
     ("name", "words"),
-    [("stats_format.csv", "means, and no runs.*table output"), ("no_names.csv", "'plan' is empty")],
+    [
+        ("stats_format.csv", "means, not individual runs.*table output"),
+        ("no_names.csv", "'plan' is empty"),
+    ],
 )
 def test_file_without_runs_or_points_gets_its_cause(name, words):
     done = call("compare", str(FILES / name))

@@ -43,7 +43,7 @@ def test_aliases_add_their_depth(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("text", "reason"),
-    [(f"[&a {'x' * 10_000}{', *a' * 1_100}]", "10 MiB"), ("'&a [*a]'", "one text")],
+    [(f"[&a {'x' * 10_000}{', *a' * 1_100}]", "10 MiB"), ("'&a [*a]'", "a single string")],
     ids=["repeated text", "YAML in a text"],
 )
 def test_other_ways_to_hide_size_are_refused(tmp_path: Path, text: str, reason: str) -> None:
@@ -68,4 +68,4 @@ def test_deployments_of_a_project_have_the_same_limits(
     Path("prefect.yaml").write_text("deployments: &all [*all]")
     warnings: list[str] = []
     assert list(project_deployments(warnings.append)) == []
-    assert warnings == ["prefect.yaml: line 1: *all is part of itself. Remove it"]
+    assert warnings == ["prefect.yaml: line 1: *all refers to itself. Remove the reference"]

@@ -148,7 +148,7 @@ def test_what_is_recorded(name, text, defaults, others):
         ("yaml", "a: &x {k: 1}\nb: *x", {"b": {"k": 2}}, "at the anchor"),
         ("yaml", "a: [&x 1]\nb: *x", {"a": [2]}, "would not hold"),
         ("toml", "a = 1", {"a": None}, "no null"),
-        ("toml", "a = ", {}, "no TOML"),
+        ("toml", "a = ", {}, "invalid TOML"),
         ("ini", "a = 1", {"a": "x\nb = 2"}, "line break"),
         ("ini", "a = 1", {"a": "x # y"}, "misread"),
         ("ini", "a = 1", {"a": "%(b)s"}, "instruction"),

@@ -73,8 +73,8 @@ def test_format_3():
     [
         (notebook("x <- 1", kernelspec={"language": "R"}), "in R, not in Python"),
         (notebook(), "no code cells"),
-        (b"[]", "no notebook"),
-        (b"<html>", "no notebook"),
+        (b"[]", "not a notebook"),
+        (b"<html>", "not a notebook"),
     ],
 )
 def test_other_files_are_refused(content, message):

@@ -52,7 +52,7 @@ def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed()
         def __init__(self, rate=60, beds=1):
             self.rate, self.beds = rate / 60, beds
 
-    with pytest.raises(Unusable, match="cannot tell how the default Clinic was made"):
+    with pytest.raises(Unusable, match="cannot determine how the default Clinic was created"):
         converted({"beds": 2}, Clinic())
 
 

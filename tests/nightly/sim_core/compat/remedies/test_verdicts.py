@@ -16,7 +16,7 @@ def test_command_for_a_reading_compares_runs_instead_of_their_rows(v020):
     write({"t.csv": "\n".join(["policy,batch,wait", *rows])})
     assert "new is lower" in v020("compare t.csv")
     said = today("compare t.csv", code=2)
-    command = re.search(r"batch tells the runs apart:\s+quorumlab (.*)", said)[1]
+    command = re.search(r"batch identifies the runs:\s+quorumlab (.*)", said)[1]
     margin = 2.776 * 2 * (2 / 3) ** 0.5  # Student's t for three runs each, whose sd is 2
     assert f"wait is inconclusive: -1.0 ± {margin:.1f}" in today(command)
 

@@ -70,7 +70,7 @@ def test_rows_meet_their_steps(text, settings, expected):
         ("day,a,sd/1,5,0/2,6,1", {}, "sd 0"),
         ("day,a,b,sd/1,5,5,1/2,6,6,1", {}, "could belong to"),
         ("metric,value/a,5", {"noise": "normal"}, "cannot be fitted"),
-        ("day,a,b/1,5,5/2,6,6", {"noise": {"a": "poisson"}}, "b has none"),
+        ("day,a,b/1,5,5/2,6,6", {"noise": {"a": "poisson"}}, "b has no noise model"),
     ],
 )
 def test_data_that_cannot_be_used_is_named(text, settings, message):
