@@ -45,6 +45,9 @@ def describe(error: BaseException) -> str:
     reason = str(error).strip().partition("\n")[0]
     if reason.endswith(":"):  # the facts follow
         reason = " ".join(str(error).split())
+    if package == "ray" and type(error).__name__ == "AuthenticationError":
+        problem = "Ray refuses the token"
+        advice = "Put the head's token into RAY_AUTH_TOKEN or ~/.ray/auth_token"
     if reason.startswith("Version mismatch"):
         problem, advice = "Ray refuses this node", "Install the same Python and Ray on all nodes"
     if isinstance(error, OSError) and error.errno in SYSTEM:

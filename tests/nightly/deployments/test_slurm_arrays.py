@@ -55,7 +55,7 @@ def test_sweep_equals_a_local_run_although_jobs_come_and_go(slurm):
     stranger = f"quorumlab ray start --address=n1:{port} --num-cpus=1"
     for token in ("", "RAY_AUTH_TOKEN=guess"):
         refusal = slurm.login(f"RAY_TMPDIR=/tmp/other {token} {stranger}", code=1)
-        assert "AuthenticationError" in refusal
+        assert "Ray refuses the token" in refusal, refusal
 
     slurm.login(f"scancel {cancelled}")
     slurm.login(f"scontrol update JobId={limited} TimeLimit=1")

@@ -73,9 +73,14 @@ def test_only_the_first_run_imports_a_library(statement):
 
 def test_library_of_a_reporter_is_imported_once_too():
     install("VALUE = 1")
-    reporter = COUNTING.format(statement="import simkit").replace(
-        "run(x=0, seed=0)", "late(result)"
-    )
+    reporter = """
+        import sys
+
+        def imported(result):
+            was_imported = "simkit" in sys.modules
+            import simkit
+            return float(not was_imported)
+    """
     write({"m.py": "def run(x=0, seed=0): return {'y': x}", "measures.py": reporter})
     results = sweep("0,1,2", "collect.reporters=measures.py")
     assert [metrics["imported"] for metrics in results.values()] == [1, 0, 0]
