@@ -45,6 +45,9 @@ def describe(error: BaseException) -> str:
     reason = str(error).strip().partition("\n")[0]
     if reason.endswith(":"):  # the details are on the following lines
         reason = " ".join(str(error).split())
+    if package == "ray" and type(error).__name__ == "AuthenticationError":
+        problem = "Ray refuses the token"
+        advice = "Put the head's token into RAY_AUTH_TOKEN or ~/.ray/auth_token"
     if reason.startswith("Version mismatch"):
         problem = "Ray refuses this node"
         advice = "Install the same Python and Ray on all nodes"
