@@ -162,7 +162,7 @@ class TableMetrics:
         at_end = self.plain_name(name)
         if at_end:
             raise UserError(
-                f"{name} could be over the agents or over the steps",
+                f"{name} is ambiguous: it could be over the agents or over the steps",
                 advice=f"Write {at_end} for the agents at the end, or "
                 f"{metric.function.function}({at_end}) for all agents and steps",
             )
@@ -267,10 +267,13 @@ class TableMetrics:
             if len(values) > MAX_GROUPS:
                 raise UserError(
                     f"{group} has more than {MAX_GROUPS} values, too many for groups. Choose a "
-                    "column with few, or group them yourself in Results.table"
+                    "column with fewer values, or group the rows yourself in Results.table"
                 )
             if not values:
-                raise UserError(f"no row of the table {metric.table.name} has a {group} at the end")
+                raise UserError(
+                    f"no row of the table {metric.table.name} has a value for {group} at the end "
+                    "of a run"
+                )
             names += [in_group(name, group, v) + (f":{better}" if better else "") for v in values]
         return names
 

@@ -74,8 +74,8 @@ def translate_settings(given: Mapping[str, Any]) -> Values:
     """
     if len(_listed(_section(given, "optimise").get("metric"))) > 1:
         raise ConfigurationError(
-            "a search has one metric. Bound the others with optimise.constraints, "
-            "or weigh them in comparison.cost and set optimise.metric=cost",
+            "a search optimises only one metric. Limit the others with optimise.constraints, or "
+            "give them weights in comparison.cost and set optimise.metric=cost",
             key="optimise.metric",
         )
     values, notes = _upgraded(given)

@@ -59,7 +59,10 @@ class Noise(Frozen):
             if getattr(self, key) is not None and self.kind != kind:
                 raise ValueError(f"{key} belongs to kind {kind}, not to {self.kind}")
         if self.spread is not None and not _is_positive(self.spread):
-            raise ValueError("a spread is above 0. Give its prior a lower bound, such as low: 0")
+            raise ValueError(
+                "sd and dispersion must be above 0. If you give a prior, give it a lower bound, "
+                "such as low: 0"
+            )
         return self
 
     @property

@@ -196,7 +196,9 @@ class UntilConfig(Frozen):
             if self.metrics or self.half_width or self.relative:
                 raise ValueError("set either best and within, or metrics and a target width")
         elif not self.metrics:
-            raise ValueError("no aim: set metrics and a target width, or best and within")
+            raise ValueError(
+                "the stopping rule has no goal: set metrics and a target width, or best and within"
+            )
         elif self.half_width is None and self.relative is None:
             raise ValueError("no target width: set half_width or relative")
         return self

@@ -316,7 +316,8 @@ class ExecutorConfig(Frozen):
             raise ValueError("array_sbatch is for small jobs. Give their number in executor.jobs")
         if self.jobs and self.submits_job and self.address != "auto":
             raise ValueError(
-                "small jobs join the job's own Ray cluster. Leave out executor.address"
+                "with executor.jobs, the small jobs join the Ray cluster that the main job "
+                "starts. Leave out executor.address"
             )
         return self
 

@@ -64,16 +64,20 @@ class Figure(Frozen):
             raise ValueError("an ecdf has the values of y on its horizontal axis. Move x to color")
         if self.kind == "shares" and (self.color or self.relative_to or self.log):
             raise ValueError(
-                "shares take no color, relative_to or log. For another factor, use facet"
+                "kind: shares does not support color, relative_to or log. To show another factor, "
+                "use facet"
             )
         if self.kind in ("heatmap", "box") and len(self.y) > 1 and "outcome" not in self.facet:
-            raise ValueError(f"kind: {self.kind} draws one y. For a panel each, add facet: outcome")
+            raise ValueError(
+                f"kind: {self.kind} draws one y. To draw each y in its own panel, add facet: "
+                "outcome"
+            )
         return self
 
 
 def _with_plain_names(figures: dict[str, Figure]) -> dict[str, Figure]:
     if not all(name.strip() and name.isprintable() for name in figures):
-        raise ValueError("the name of a figure is one line of text")
+        raise ValueError("the name of a figure must be one line of text")
     return figures
 
 

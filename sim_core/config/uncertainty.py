@@ -53,7 +53,8 @@ class UncertaintyConfig(Frozen):
     def _check_seeds(self) -> UncertaintyConfig:
         if self.seeds > 1 and not self.is_set:
             raise ValueError(
-                "seeds needs factors or a table. Without draws, use experiment.replicates"
+                "uncertainty.seeds needs uncertainty.factors or uncertainty.table. Without draws, "
+                "use experiment.replicates"
             )
         return self
 

@@ -93,7 +93,7 @@ class Planner:
             allowed_mb = self.config.limits.max_estimated_mb or usable_memory_mb()
             if n_points * POINT_MB > allowed_mb:
                 raise ConfigurationError(
-                    f"{n_points:,} points need about {n_points * POINT_MB:,.0f} MiB of memory, "
-                    f"but there are {allowed_mb:,.0f}. Choose fewer points, draw the values with "
-                    "uncertainty.factors instead, or raise limits.max_estimated_mb"
+                    f"{n_points:,} points need about {n_points * POINT_MB:,.0f} MiB of memory, but "
+                    f"the limit is {allowed_mb:,.0f} MiB. Choose fewer points, draw the values "
+                    "with uncertainty.factors instead, or raise limits.max_estimated_mb"
                 )

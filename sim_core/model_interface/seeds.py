@@ -23,8 +23,9 @@ class SingleSeed(Capability):
         """
         del seeds
         raise ConfigurationError(
-            f"the model {settings.model} takes no single seed: it draws from experiment.seed and the "
-            "replicate's number together. Use experiment.seed and experiment.replicates instead",
+            f"the model {settings.model} takes no single seed: it derives its random numbers from "
+            "both experiment.seed and the replicate number. Use experiment.seed and "
+            "experiment.replicates instead",
             key="experiment.seeds",
         )
 

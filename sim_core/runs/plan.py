@@ -67,7 +67,7 @@ STEPS_ARE_NO_FACTOR = (
 
 def _as_label(text: str) -> str:
     if not text.isprintable() or text != text.strip():
-        raise ValueError("a label is one line of text, without spaces at its ends")
+        raise ValueError("a label must be one line of text, without spaces at its ends")
     return text
 
 
@@ -172,7 +172,8 @@ def plan_runs(
     for point in points:  # a point from a form in Prefect must not choose where files go
         if str(point.settings.get("workspace", config.workspace)) != str(config.workspace):
             raise ConfigurationError(
-                f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
+                f"point {point.label}: workspace is the same for the whole experiment. Leave it "
+                "out of the point's settings"
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     _check_slice(config, points, configs)
@@ -317,7 +318,8 @@ def _check_uncertainty(config: ExperimentConfig) -> None:
     settings = config.uncertainty
     if settings.table and not settings.content:
         raise ConfigurationError(
-            "a table is read by quorumlab run and forms only", key="uncertainty.table"
+            "this setting works only with `quorumlab run`, `quorumlab.run()` or a Prefect form",
+            key="uncertainty.table",
         )
 
 

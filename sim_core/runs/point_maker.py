@@ -172,7 +172,7 @@ def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[s
     changed = {key: value for key, value in theirs.items() if value != base[key]}
     if beyond := changed.keys() - other.settings.model_fields.keys():
         raise ConfigurationError(
-            f"points may not differ in {', '.join(sorted(beyond))}: that never changes a result, or is "
-            "the same for the whole experiment"
+            f"points may not differ in {', '.join(sorted(beyond))}. Such a setting either has no "
+            "effect on results, or is the same for the whole experiment"
         )
     return changed

@@ -257,8 +257,8 @@ def refuse_sparse(n_rows: int, n_columns: int, n_given: int) -> None:
     """
     if n_rows * n_columns - n_given > MAX_ABSENT_CELLS:
         raise UserError(
-            f"its {n_rows:,} rows lack more than {MAX_ABSENT_CELLS:,} cells of its {n_columns:,} "
-            "columns. Save only the columns that the runs share"
+            f"it has {n_rows:,} rows and {n_columns:,} columns, but more than {MAX_ABSENT_CELLS:,} "
+            "of these cells are missing. Save only the columns that the runs share"
         )
 
 

@@ -42,7 +42,9 @@ def _of_omnet(cells: Cells) -> Cells:
     frame = cells.frame
     scalars = frame[frame["type"] == "scalar"]
     if scalars.empty or "value" not in frame:
-        raise UserError("this export of OMNeT++ has no scalars. Export these, as CSV-R or CSV-S")
+        raise UserError(
+            "this export of OMNeT++ has no scalars. Export the scalars as CSV-R or CSV-S"
+        )
     is_kept = frame["type"].eq("itervar") | (
         frame["type"].eq("runattr")
         & frame["attrname"].isin(["configname", "repetition", "seedset"])

@@ -154,8 +154,8 @@ def expect_single_runs(cells: Cells, request: Request) -> None:
         is_asked = [cells.find(point) for point in request.points] == [name]
         if is_mostly and named("mean|median|avg", found) and not is_asked:
             raise UserError(
-                f"the rows are statistics ({listed(found)}), not runs. Verdicts need a table "
-                f"with the single runs. If each row is one, pass --run {ROW}"
+                f"the rows are statistics ({listed(found)}), not runs. Verdicts need a table of "
+                f"the individual runs. If each row really is a run, pass --run {ROW}"
             )
 
 

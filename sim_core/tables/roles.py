@@ -92,7 +92,8 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
         if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():
             raise UserError(
                 "no two runs have the same settings, so there are no replicates to test. To group "
-                f"the runs by some settings, pass these as --point, from: {listed(points)}"
+                "the runs by only some settings, pass those settings as --point. Choose from: "
+                f"{listed(points)}"
             )
         if not points and not (layout.settings_between and declared):
             points = points_of(cells, request, rest, free, runs)

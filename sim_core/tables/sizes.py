@@ -90,8 +90,8 @@ def check_workbook(content: bytes) -> None:
         for name in sheets:
             if cell := _far_cell(book.read(name)):
                 raise UserError(
-                    f"a sheet reaches to cell {cell}, so it lacks more than {MAX_ABSENT_CELLS:,} "
-                    "cells. Delete what lies outside the table"
+                    f"a sheet reaches to cell {cell}, so more than {MAX_ABSENT_CELLS:,} of its "
+                    "cells are empty. Delete what lies outside the table"
                 )
 
 

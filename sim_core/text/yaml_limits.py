@@ -51,8 +51,8 @@ class Extent:
         self.depth = max(self.depth, part.depth + 1)
         if self.values > MAX_VALUES or self.characters > MAX_BYTES:
             raise ValueError(
-                f"more than {MAX_VALUES:,} values or {MAX_BYTES >> 20} MiB once references are written "
-                "out. Use fewer references, and keep data in a file of its own"
+                f"more than {MAX_VALUES:,} values or {MAX_BYTES >> 20} MiB after references are "
+                "expanded. Use fewer references, and keep data in a file of its own"
             )
 
 

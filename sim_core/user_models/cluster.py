@@ -127,7 +127,7 @@ def on_node(
     if names := outdated(version, loaded.store.root_of(version)):
         raise DataError(
             f"{listed(names)} in {version.root} is too large to send, and is missing or different "
-            "there (if it is not an input, add it to ignore=[...])"
+            "on that node (if it is not an input, add it to ignore=[...])"
         )
     found = loaded.process().description["libraries"] | executable_of(settings)
     # `LoadedModel` has compared the libraries that the node has. A missing one counts too, because a

@@ -274,8 +274,8 @@ def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
     if names := _changed_inputs(store, version, version.start):
         raise ConfigurationError(
             "the ledger already has runs of this model with a different version of "
-            f"{listed(names)}. "
-            "Run the same command again, now that this workspace knows the ledger"
+            f"{listed(names)}. This workspace had not yet read the ledger when it copied the "
+            "model. Run the same command again"
         )
 
 

@@ -36,7 +36,8 @@ def at_commit(today: Version, commit: str) -> tuple[Version, dict[str, bytes]]:
         is_folder = name in layout and layout[name].kind == Kind.FOLDER
         if Kind.LARGE in kinds or modes.get(name) == SUBMODULE or (is_folder and name not in modes):
             raise ConfigurationError(
-                f"{name} has changed, and is a submodule or in a folder that is too large to copy",
+                f"{name} has changed, and its earlier version cannot be restored: it is a "
+                "submodule, or its folder is too large to copy",
                 advice="Run an experiment with the earlier files, and compare with that",
             )
         layout.pop(name, None)

@@ -178,7 +178,9 @@ def roles_of(
     if figure.kind in ("heatmap", "box", "ecdf", "shares"):
         roles.expect_balanced(figure.kind)
     if figure.kind == "heatmap" and across and (roles.color is None or not is_grid):
-        raise UserError("a heat map needs a grid, with the factor of its rows as color")
+        raise UserError(
+            "a heat map needs a grid of points. Set color to the factor that forms the rows"
+        )
     return roles
 
 
@@ -285,8 +287,9 @@ def controls_of(
     lacking = [label for label in labels if keys[label] not in partners]
     if lacking:
         raise UserError(
-            f"relative_to: no control agrees with {some(lacking)} in {some([f.name for f in others])}. "
-            "Name these factors too, or leave those points out with where"
+            f"relative_to: no control has the same {some([f.name for f in others])} as "
+            f"{some(lacking)}. Add these factors to relative_to, or leave those points out with "
+            "where"
         )
     return {label: partners[keys[label]] for label in labels}
 

@@ -169,8 +169,8 @@ def _observed(
 ) -> Observed:
     if not 0 < len(data) <= MAX_OBSERVATIONS:
         raise ConfigurationError(
-            f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}. Choose them with "
-            "calibrate.columns and calibrate.rows"
+            f"it has {len(data):,} values, but a calibration needs 1 to {MAX_OBSERVATIONS:,}. "
+            "Choose the values with calibrate.columns and calibrate.rows"
         )
     notes = list(account.notes)
     data = sorted(data, key=lambda each: each.step or 0)

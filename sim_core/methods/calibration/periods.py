@@ -105,8 +105,9 @@ def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
     metric = ordered[0].metric
     if any(each.sd for each in ordered):
         raise ConfigurationError(
-            f"the sd of a running total does not say how its rises scatter. If each value of {metric} "
-            "is a separate measurement, set calibrate.series=level. Otherwise remove that column"
+            "the sd of a running total cannot be converted to the sd of its increments. If each "
+            f"value of {metric} is a separate measurement, set calibrate.series=level. Otherwise "
+            "remove the sd column"
         )
     if len({each.step for each in ordered}) < len(ordered):
         raise ConfigurationError(

@@ -234,8 +234,9 @@ def _added_up(
         is_half = len(totals) > 2 and total and math.isclose(2 * total, totals.sum(), rel_tol=0.05)
         if is_half or WHOLE.fullmatch(str(part)):
             raise ConfigurationError(
-                f"{shown(part)} seems to be the total of the other values of {listed(added)}, and would "
-                "count twice. In calibrate.rows, choose it alone, or list the values to add up"
+                f"{shown(part)} seems to be the total of the other values of {listed(added)}, and "
+                "would count twice. In calibrate.rows, either choose only the total, or list the "
+                "values to add up"
             )
     groups = [
         [data[k] for k in places]
@@ -244,7 +245,8 @@ def _added_up(
     whole = [own for own in groups if len(own) == len(totals)]
     if not whole:
         raise ConfigurationError(
-            f"no time has a value for every {listed(added)}. List those to add up in calibrate.rows"
+            f"there is no time at which every {listed(added)} has a value. In calibrate.rows, list "
+            "the ones to add up"
         )
     notes = [f"added up over {len(totals):,} values of {listed(added)}"]
     if n_left_out := len(groups) - len(whole):

@@ -176,8 +176,9 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
     """Return where periods begin and where the next ones do. Each is as long as the smallest gap."""
     if not len(gaps) or (gaps % gaps.min()).any():
         raise ConfigurationError(
-            f"totals need two or more periods of one length, but {clock.name} has none. "
-            "Add the values up, and set calibrate.series=running_total_of_steps"
+            f"totals need two or more periods of equal length, but {clock.name} has only one time, "
+            "or its times are unevenly spaced. Add the values up, and set "
+            "calibrate.series=running_total_of_steps"
         )
     length = gaps.min()
     steps = places.steps.round()
@@ -185,8 +186,9 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
         return steps + 1 - length, steps + 1
     if places.has_origin and np.nanmin(steps) == length - 1 > 0:
         raise ConfigurationError(
-            f"the first total is at step {length - 1:g}, which could be the first or the last of its period. "
-            f"If it is the last, set calibrate.start={clock.texts.iloc[int(np.nanargmin(steps))]}"
+            f"the first total is at step {length - 1:g}, which could be the first or the last step "
+            "of its period. If it is the last, set "
+            f"calibrate.start={clock.texts.iloc[int(np.nanargmin(steps))]}"
         )
     return steps, steps + length
 

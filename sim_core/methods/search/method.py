@@ -71,7 +71,8 @@ class SearchMethod(Method):
             )
         if config.uncertainty.seeds > 1:
             raise ConfigurationError(
-                "a search takes one run per draw. Remove this setting", key="uncertainty.seeds"
+                "a search supports only one run per draw. Remove this setting",
+                key="uncertainty.seeds",
             )
         return Round(points or search.first_points())
 

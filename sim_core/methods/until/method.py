@@ -52,7 +52,8 @@ class UntilMethod(Method):
         if config.uncertainty.is_set and (until.best or config.uncertainty.seeds > 1):
             raise ConfigurationError(
                 "with uncertain inputs, the stopping rule supports only a target width, and needs "
-                "uncertainty.seeds=1. The chance of being best needs every draw at every point",
+                "uncertainty.seeds=1. It cannot select the best point, because that requires "
+                "every draw to be run at every point",
                 key="experiment.until",
             )
         return self._design.first_round(points)

@@ -121,7 +121,8 @@ def detected(
     settings = settings.model_copy(update=changes | {"binding": binding})
     if settings.collect.patterns and not settings.collect.file and binding.is_stepwise:
         raise ConfigurationError(
-            "collect.patterns reads what a model prints in one call. For a model with steps, set collect.file too"
+            "collect.patterns can search printed output only if the model runs in a single call. "
+            "For a model with steps, set collect.file too"
         )
     if kind == "steps":
         return settings.model_copy(update={"binding": _of_steps(settings, loaded, experiment)})

@@ -329,7 +329,10 @@ def _resume(stepper: Stepper, checkpoint: Values, module: str, change: Intervent
         _restore(stepper, state)
     for expected in then["evidence"]:
         if _evidence(stepper.model, _step(stepper, change)) != expected:
-            raise Unusable(f"a restored run takes other steps{_cause(stepper, state, module)}")
+            raise Unusable(
+                "a restored run does not repeat the steps of the original "
+                f"run{_cause(stepper, state, module)}"
+            )
 
 
 def _release_model(stepper: Stepper) -> None:
@@ -371,7 +374,7 @@ def _restore(stepper: Stepper, state: Values) -> None:
 
 
 def _cause(stepper: Stepper, state: Values, module: str) -> str:
-    """Return the likely cause and its remedy, to follow the words "a restored run takes other steps"."""
+    """Return the likely cause and its remedy, to append to the error that a restored run differs."""
     sets = sets_by_address(_roots(stepper, state.get("variables", {})), own_modules(module))
     if sets:
         return (

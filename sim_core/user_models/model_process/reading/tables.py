@@ -219,8 +219,8 @@ def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str
             sign = decimal_sign(cells, of_table)
         except UnclearDecimals as error:
             raise Unusable(
-                f"the model's table has {error.args[0]} among decimal commas, where '.' may mark "
-                f"decimals or thousands. {USE_POINTS}"
+                f"the model's table uses decimal commas but also contains {error.args[0]}, where "
+                f"'.' may mark decimals or thousands. {USE_POINTS}"
             ) from None
         if not re.search("[%$€£¥]", "".join(cells)):  # such a unit stays with its number
             cells[:] = [plain_number(cell, sign) or cell for cell in cells]
@@ -264,7 +264,10 @@ def _columns(lines: list[list[str]], delimiter: str, report: Report) -> Values:
         return {row[0]: row[1] for row in rows}
     is_data = rows[0][0] is not None and not any(isinstance(cell, str) for cell in rows[0])
     if is_data or len(set(header)) < len(header) or not labels:
-        raise ValueError("it needs rows of numbers, or a first row of different names and values")
+        raise ValueError(
+            "it needs either rows of numbers only, or a header row of unique names followed by "
+            "rows of values"
+        )
     end = len(lines) if has_labels else 1 + len(_without_totals(lines[1:], delimiter))
     if totals := [next(filter(STATISTIC.fullmatch, line)) for line in lines[end:]]:
         report.warn(doubt("total-skipped", "Rows that are left out as totals: {subjects}.", totals))
