@@ -8,10 +8,11 @@ had any other files. In the archive's ledger and versions, the folders of the au
 replaced by relative paths. This changes no run key and no hash chain, because neither is computed
 from those paths.
 
-Terms: the *author* makes the archive, and a *reviewer* receives it. A *version* is the stored
-snapshot of the project that runs were executed in (`sim_core/versions`). A file is either *packed*
-or *left out*, and a reason is recorded for every left-out file. A left-out file that runs need is
-*missing*: the reviewer can then read and verify the results, but cannot repeat those runs.
+Terms: the *author* makes the archive, and a *reviewer* receives it. A *version* is a stored
+snapshot of the project, in which runs were executed (`sim_core/versions`). A file is either
+*packed* or *left out*, and a reason is recorded for every left-out file. If the runs need a
+left-out file, that file is called *missing*. The reviewer can then read and verify the results, but
+cannot repeat those runs.
 
 `quorumlab archive` (`flows/cli/commands/archive.py`) takes the following steps. `staging.py` calls
 steps 1 to 5.
@@ -24,9 +25,11 @@ steps 1 to 5.
 3. `outputs.py` and `tables.py` pack the printed output and the files of the runs, except for copies
    of left-out files.
 4. `names.py` collects the names of left-out files, and `privacy.py` matches the folders of this
-   machine. Both are removed from the runs' text files, and from the records in the next step.
-5. `records.py` and `settings.py` rewrite the versions and the experiments, which are copied with
-   their runs into a new ledger. Other experiments, checkpoints and logs are not copied.
+   machine. These names and folders are removed from the text files that the runs wrote. The next
+   step removes them from the records too.
+5. `records.py` and `settings.py` rewrite the versions and the experiments. The experiments and
+   their runs are then copied into a new ledger. Other experiments, checkpoints and logs are not
+   copied.
 6. The command generates the reports again from the new ledger, because the author's reports could
    contain local paths or stale results. `environment.py` pins the libraries, `description.py` adds
    a README and metadata, and `container.py` writes the ZIP file with checksums.

@@ -25,7 +25,7 @@ class Choices:
         return _match_depth(path, self.included) > 0 and not self.excludes(path)
 
     def excludes(self, path: Path) -> bool:
-        """Return whether the user excluded a file, by this path or after resolving symlinks."""
+        """Return whether the user excluded a file, either by this path or by its resolved path."""
         if not self.excluded:
             return False
         return _match_depth(path, self.excluded) > _match_depth(

@@ -53,7 +53,8 @@ IN_WORKSPACE = ("ledger.db", "experiments", "versions", "run_files")
 UNPACKED = Path(WORKSPACE, "archive")
 """The folder into which the archive's top-level files are unpacked.
 
-Inside the project, these files would count as inputs of the model.
+If these files were unpacked into the project folder itself, they would be treated as inputs of the
+model.
 """
 MAX_MEGABYTES = 2_000
 MAX_ENTRIES = 200_000
@@ -70,7 +71,7 @@ class Manifest(BaseModel, frozen=True):
     python: str | None = Field(None, pattern=r"^\d\.\d{1,2}$")
     """The Python version in which the user's model ran."""
     left_out: dict[str, str] = {}
-    """The files that runs need and the archive lacks, each with the reason.
+    """The files that the runs need but the archive lacks, each with the reason for its absence.
 
     These names are published, unlike those in `ProjectFiles.left_out`. In archives made by earlier
     releases, the list also includes files that no run needs.

@@ -32,7 +32,7 @@ FOLDERS = {
     "versions": "The model's files, as each experiment ran them",
     "run_files": "What runs printed and wrote",
 }
-"""Folders of the workspace that the metadata lists as a whole."""
+"""Workspace folders for which the metadata has a single entry, instead of an entry per file."""
 HOW_TO_REPEAT = f"""\
 To repeat it, install `quorumlab[all]` of that version or a later one, and run:
 
@@ -101,7 +101,10 @@ def _media_type(file: str) -> str:
 
 
 def _read_citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
-    """Return the licence and the authors from a `CITATION.cff`; empty if absent or invalid."""
+    """Return the licence and the authors from a `CITATION.cff`.
+
+    Both are empty if the file is absent or invalid.
+    """
     try:
         citation = yaml.safe_load(file.read_bytes()) if file else None
     except (yaml.YAMLError, ValueError):

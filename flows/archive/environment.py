@@ -1,9 +1,10 @@
-"""Record the libraries of an archived study, install them, or run with different versions.
+"""Record and install an archived study's libraries, or run the study with other library versions.
 
-A version records the libraries that the model imported. `requirements_of` pins these libraries to
-the recorded versions. Their dependencies were never recorded, so they are pinned to the versions
-that are currently installed. `install` builds `.venv` from the resulting list. The list is
-untrusted input, so `pins_in` accepts only `NAME==VERSION`, and no URLs or pip options.
+A stored version of the project records the libraries that the model imported, with their version
+numbers. `requirements_of` pins the libraries to those numbers. Their dependencies were never
+recorded, so they are pinned to the versions that are currently installed. `install` builds `.venv`
+from the resulting list. The list is untrusted input, so `pins_in` accepts only `NAME==VERSION`, and
+no URLs or pip options.
 
 Other commands refuse to run a stored version with different libraries. `reproduce` is meant to find
 out whether different libraries change the results. `with_todays_libraries` therefore stores a copy
@@ -241,7 +242,9 @@ def pins_in(requirements: Path) -> list[str]:
 
 
 def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
-    """Return the ID of a model's version with the installed libraries, and the differences.
+    """Return the ID of a version of the model that lists the installed libraries.
+
+    The second return value describes how these differ from the recorded libraries.
 
     If the installed libraries differ from the recorded libraries, a new version is stored.
 
@@ -265,7 +268,7 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
 
 
 def own_differences(experiment: Experiment) -> list[str]:
-    """Return how the installed packages of a built-in or plug-in model differ from the record."""
+    """List how the installed packages differ from the recorded ones (built-in or plug-in model)."""
     recorded = experiment.environment.get("packages", {})
     names = [name for name in DECISIVE_PACKAGES if name in recorded]
     return library_differences(

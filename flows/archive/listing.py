@@ -32,7 +32,7 @@ def doubts_in_words(project: ProjectFiles, every: Sequence[Needs], names: Names)
 
     Args:
         project: the packed and left-out files.
-        every: the needs of each archived version.
+        every: for each archived version, the files that its runs need.
         names: the paths that the archive shows and hides.
     """
     yield from dict.fromkeys(warning for needs in every for warning in needs.warnings)

@@ -5,17 +5,17 @@ many places unintentionally: a version lists the whole project, a run records th
 accessed, and an error message or a printed line may quote a path. `Names` sorts all paths of the
 project into two groups:
 
-- *Shown* paths are packed files, outputs of runs, their folders, and folders that runs expect to
-  find. A missing file is also shown if it is *spelt out*, which means that packed files or settings
-  contain every word of its path. Hiding that name would protect nothing, and showing it lets a
-  reviewer who has the file supply it.
+- *Shown* paths are the packed files, the outputs of the runs, the folders that contain either, and
+  any other folders that the model expects to exist. A missing file is also shown if it is *spelt
+  out*, which means that packed files or settings contain every word of its path. Hiding that name
+  would protect nothing, and showing it lets a reviewer who has the file supply it.
 - *Hidden* paths are all others. `records.py` drops them from lists, and `removed` replaces them in
   text.
 
 A hidden name may also be an ordinary word, such as a folder `results`. It is therefore replaced
 only where it looks like a file name: it contains a dot, is part of a path, or stands alone on a
-line or in quotes. In the data files that runs wrote, standing alone is not enough, since a cell may
-contain that word.
+line or in quotes. In a data file written by a run, a name that merely stands alone is not replaced,
+since a table cell may contain the same word.
 
 Example: `private/acme.csv` is left out. The printed line `cannot parse private/acme.csv` becomes
 `cannot parse [left out]/[left out]`, and the line `no private cars` is unchanged.
@@ -56,7 +56,7 @@ class Names:
 
         Args:
             project: the packed and left-out files of the project.
-            every: the needs of each archived version.
+            every: for each archived version, the files that its runs need.
             settings: all strings in the settings of the runs.
             outputs: the paths of the files and folders that the runs wrote.
         """
@@ -73,7 +73,8 @@ class Names:
         self.missing = {
             name: why for name, why in project.missing.items() if self.is_spelt_out(name)
         }
-        """The needed files that a reviewer may supply, because the model mentions them anyway."""
+        """The missing files whose names are shown, because the model mentions them anyway. A
+        reviewer may supply these files."""
         known = {*project.left_out}
         shown = {*project.packed, *outputs, *self.missing, "."}
         for needs in every:
@@ -94,7 +95,7 @@ class Names:
         self._pattern = re.compile("|".join([*map(re.escape, multiword_names), WORD]))
 
     def _folders_in_use(self, needs: Needs) -> set[str]:
-        """Return the folders and links that runs may expect, even if nothing in them is packed."""
+        """Return the folders and links that the model may expect, even with nothing packed."""
         version = needs.version
         use = needs.use
         project = self._project
@@ -151,7 +152,10 @@ class Names:
         return self._pattern.sub(replaced, text) if self._hidden_parts else text
 
     def mentions(self) -> dict[str, str]:
-        """Map each left-out file that packed files mention to one of those packed files."""
+        """Return the left-out files that are mentioned in packed files.
+
+        Each is mapped to one packed file that mentions it.
+        """
         paths_by_name = {
             PurePath(name).name: name for name in self._project.left_out if name in self._hidden
         }
@@ -165,7 +169,11 @@ class Names:
         }
 
     def for_reviewers(self) -> dict[str, str]:
-        """Return the missing files with their reasons. Hidden files are only counted."""
+        """Return the missing files, each with the reason for its absence.
+
+        Files whose names are hidden share a single entry, which gives only their number and the
+        reasons.
+        """
         counts = Counter(
             reason for name, reason in self._project.missing.items() if name not in self.missing
         )

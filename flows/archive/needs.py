@@ -1,23 +1,25 @@
-"""Decide which files of a project go into an archive, because its stored runs need them.
+"""Decide which files of a project the stored runs need, and so which files go into an archive.
 
 An archive is made to be published, and a version covers nearly all of the user's folder. Packing
 too many files reveals private work, and packing too few keeps a reviewer from repeating the runs.
-The runs' records of used files (`versions/use.py`) are not enough to decide. They are designed for
-the reuse of runs, where listing too much is harmless: a run that lists `data/` counts as using
-every file there. Each file is therefore put into one of three groups:
+Each run has a record of the files that it used (`versions/use.py`), but these records cannot decide
+the question alone. They are designed to tell whether a run can be reused, and for that purpose it
+is harmless to record too many files. For example, a run that lists `data/` counts as using every
+file there. Each file is therefore put into one of three groups:
 
 - *certain*: the model's code, declared inputs, and the files in a run's record, except for files
   that runs only inspected while iterating over a folder (`_only_looked_at`);
-- *likely*: files that runs may need, by one of the guesses below;
+- *likely*: files that the runs may need, according to one of the guesses below;
 - *unneeded*: all others, each with the reason that the user is shown.
 
 `_Clues.needs` takes these steps:
 
-1. Add the files that observed runs accessed by name.
-2. Add files from folders that runs listed. Such a file can matter although no run opened it, for
-   example if the model counts the files. Take the files that match a pattern in the code. If none
-   match, take all of the folder's files, or only the files tracked by git if the folder's inputs
-   are in git. Never take the project's whole top folder (`_guess_without_pattern`).
+1. Add the files that were accessed by name in *observed* runs, that is, in runs whose file access
+   was recorded.
+2. Add files from the folders whose contents a run listed. Such a file can matter although no run
+   opened it, for example if the model counts the files. Take the files that match a pattern in the
+   code. If none match, take all of the folder's files, or only the files tracked by git if the
+   folder's inputs are in git. Never take the project's whole top folder (`_guess_without_pattern`).
 3. For unobserved runs, such as those of an R script, add the files that git tracks. Without git,
    add the whole version.
 4. Failed runs have no record, so add the files that appear in their settings.
@@ -72,14 +74,15 @@ class Needs:
     use: Use
     """The union of the paths and modules that the observed runs used."""
     inputs: dict[str, str]
-    """Hashes of inputs beyond the version that runs read or named, by path from their folder."""
+    """The hashes of inputs that the runs read or named, and that the version does not cover. The
+    keys are paths relative to the working folder of the runs."""
     certain: set[str]
     likely: set[str] = field(default_factory=set)
     unneeded: dict[str, str] = field(default_factory=dict)
     """The other files, each with the reason."""
     warnings: list[str] = field(default_factory=list)
     guesses: set[str] = field(default_factory=set)
-    """The files that are likely only because they are in a folder that runs listed."""
+    """The files that are in `likely` only because a run listed their folder."""
 
 
 def needs_of(
@@ -154,7 +157,7 @@ class _Clues:
         return needs
 
     def _add_asked_for(self, needs: Needs) -> None:
-        """Add the files that observed runs have opened, imported, or queried by name."""
+        """Add the files that were opened, imported or queried by name in observed runs."""
         use = needs.use
         paths = (use.paths | use.trees) - self._only_looked_at(use)
         without_listings = replace(use, paths=paths, trees=frozenset())
@@ -172,7 +175,7 @@ class _Clues:
                 needs.guesses |= files_in_tree
 
     def _add_from_listed_folders(self, needs: Needs) -> None:
-        """Guess which files matter in the folders that observed runs have listed."""
+        """Guess which files matter in each folder that was listed by an observed run."""
         listed_folders = needs.use.trees
         words = self._words_of_code(needs.certain) | _words_of_runs(self._rows)
         listed_files = {name for tree in listed_folders for name in self._by_folder.get(tree, ())}
@@ -194,7 +197,7 @@ class _Clues:
         needs.unneeded |= dict.fromkeys(listed_files, UNOPENED)
 
     def _guess_without_pattern(self, folder: str, names: set[str]) -> set[str]:
-        """Return the files to propose from a listed folder in which no code pattern matches.
+        """Return the files to propose from a listed folder, if no pattern in the code matches.
 
         Suppose that runs list `data/`, which has `a.csv`, `b.csv` and `scratch.csv`, and open
         `a.csv`. If git tracks `a.csv` and `b.csv`, the user keeps this folder's inputs in git, and
@@ -211,11 +214,11 @@ class _Clues:
         return names
 
     def _only_looked_at(self, use: Use) -> set[str]:
-        """Return the files that runs queried only while iterating over a whole folder.
+        """Return the files whose metadata was only queried in a loop over a whole folder.
 
         A loop such as `[p for p in folder.iterdir() if p.is_file()]` puts every file of the folder
-        into the record. If the record contains all files of a listed folder, the files that no run
-        has opened are returned.
+        into the record. So if the record contains all files of a listed folder, this method returns
+        those that no run has opened.
         """
         if not self._opened:  # without a history, no file is known to be unopened
             return set()
@@ -226,7 +229,7 @@ class _Clues:
         return {name for names in fully_queried for name in names - self._opened}
 
     def _add_unobserved(self, needs: Needs) -> None:
-        """Add the files that runs may have opened without Python observing it."""
+        """Add the files that may have been opened by runs whose file access was not recorded."""
         version = self._version
         warning_start = UNOBSERVED.format(listed(self._programs))
         in_code = self._files_named_by(self._words_of_code(needs.certain))
@@ -249,7 +252,7 @@ class _Clues:
         needs.warnings.append(f"{warning_start}, so the archive has those that git tracks")
 
     def _add_failed(self, needs: Needs) -> None:
-        """Add the files that failed runs were given. Failed runs record no used files."""
+        """Add the files named in the settings of failed runs, which do not record used files."""
         if failed := [row for row in self._rows if not row.has_result]:
             needs.likely |= self._files_named_by(_words_of_runs(failed))
             if not self._results:
@@ -315,7 +318,7 @@ class _Clues:
         return os.path.relpath(os.path.realpath(self._root / name), self._root)
 
     def _files_named_by(self, words: Iterable[str]) -> set[str]:
-        """Return the project files that `words` refer to, as paths from the working folder."""
+        """Return the project files that `words` name. Words are relative to the working folder."""
         return self._names & {
             os.path.relpath(absolute(word, self._start), self._root) for word in words
         }
@@ -344,7 +347,10 @@ def _words_of_runs(rows: Iterable[RunRow]) -> set[str]:
 
 
 def _collapsed_folders(use: Use) -> Collection[str]:
-    """Return a record's folders that may replace many individual files; see `Use.shortened`."""
+    """Return the folders that may stand for many individual files in a shortened record.
+
+    See `Use.shortened`.
+    """
     if any("/" in name for name in use.paths | use.trees):
         return ()
     return use.trees - {"."} if use.paths else use.trees

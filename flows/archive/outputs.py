@@ -2,8 +2,9 @@
 
 A model may copy its input into its output folder, and the copy would publish a file that was left
 out. An output is therefore left out if it has the hash of a left-out file, or the name of a missing
-file. An output is also left out if it is excluded or looks like a secret. Anything else that runs
-derived from a left-out file is packed, because quorumlab cannot distinguish it from other results.
+file. An output is also left out if it is excluded or looks like a secret. Any other output is
+packed even if it was derived from a left-out file, because quorumlab cannot distinguish it from
+other results.
 
 No hash chain covers these files, so local paths and hidden names can be removed from their text.
 The tables of runs cannot be cleaned in this way; see `tables.py`.
@@ -57,7 +58,7 @@ def publishable(
     Args:
         files: the stored files of the runs.
         project: the packed and left-out files of the project.
-        every: the needs of each archived version.
+        every: for each archived version, the files that its runs need.
     """
     files = list(files)
     missing = project.missing

@@ -54,7 +54,7 @@ class LocalPaths:
     """Replaces the folders of this machine by their equivalents in a copy of the project."""
 
     def __init__(self, folders: dict[Path, str]) -> None:
-        """Take a mapping from each local folder to its name in the copy."""
+        """Set up the replacements. `folders` maps each local folder to its name in the copy."""
         replacements = {Path.home(): "~"} | folders
         self._names = {
             str(path): name for path, name in replacements.items() if len(path.parts) > 1

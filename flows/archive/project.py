@@ -4,9 +4,9 @@
 candidates:
 
 - A file whose content the version has stored is packed with the content that the runs saw, even if
-  the author has since edited or deleted the file. If versions differ, the archive's project folder
-  has the latest experiment's file, and the other variants are in the archive's
-  `workspace/versions`.
+  the author has since edited or deleted the file. If the file differs between versions, the
+  archive's project folder gets the content from the latest experiment. The other variants are in
+  the archive's `workspace/versions`.
 - Any other file is read from the project folder as it is now. If the runs recorded the file's hash,
   the hash must still match (`CHANGED`). The file is left out if it is outside the project
   (`OUTSIDE`), is hidden or ignored by git (`PRIVATE`), matches the setting `ignore` (`IGNORED`), or
@@ -18,11 +18,11 @@ looks like a secret (`CONFIDENTIAL`). `--include` overrules `PRIVATE`, `IGNORED`
 `CONFIDENTIAL`. Files that describe the study, such as `conf/` and the licence, are added although
 no run reads them.
 
-Leaving out a file that runs have read only gives a warning, even if no run can be repeated without
-the file. Results on confidential data must be publishable, and a reviewer can still read and verify
-them. It is an error only if an excluded or confidential file is in `Version.required`, and so
-belongs to the model itself: its source code, its parameter file or template, or one of its
-`inputs=[...]`.
+If a file that the runs have read is left out, the author gets a warning and no error, even if no
+run can be repeated without the file. Results on confidential data must be publishable, and a
+reviewer can still read and verify them. An error is raised only if an excluded or confidential file
+is in `Version.required`, which means that the file belongs to the model itself: its source code,
+its parameter file or template, or one of its `inputs=[...]`.
 
 Example: runs read `data/patients.csv`, which git ignores. It is left out as `PRIVATE` and counts as
 `missing`. With `--include data/patients.csv` it is packed, if it has not changed since the runs.
@@ -56,7 +56,8 @@ BESIDE_THE_MODEL = (
     *("conf/**/*.yaml", "prefect.yaml", "requirements*.txt", "environment.y*ml", "pyproject.toml"),
     *("README*", "LICEN[SC]E*", "COPYING*", "CITATION*"),
 )
-"""Files that describe a study. Their current content is packed, unless runs used them."""
+"""Files that describe a study. They are packed with their current content. If the runs used such a
+file, it is packed like any other needed file instead."""
 PRIVATE = "it is hidden, or git ignores it"
 IGNORED = "the setting ignore names it"
 CONFIDENTIAL = "it seems to hold a key or a password"
@@ -76,7 +77,7 @@ class ProjectFiles:
     store: VersionStore
     choices: Choices
     roots: dict[Path, str] = field(default_factory=dict)
-    """The path in the archived project of each folder that contains a model."""
+    """Maps each folder that contains a model to that folder's path in the archived project."""
     packed: set[str] = field(default_factory=set)
     left_out: dict[str, str] = field(default_factory=dict)
     """The reason why each file is left out. Only the author may see these names.
@@ -84,7 +85,7 @@ class ProjectFiles:
     The published `Manifest.left_out` is a different list, which `staging.py` builds (`lacking`).
     """
     needed: set[str] = field(default_factory=set)
-    """The files that runs are known to need, packed or not."""
+    """The files that the runs certainly need, whether or not they are packed."""
     outdated: set[str] = field(default_factory=set)
     """The packed files that have since been edited or deleted in the project."""
     contents: set[tuple[str, str]] = field(default_factory=set)
@@ -101,11 +102,14 @@ class ProjectFiles:
         return {name: why for name, why in sorted(self.left_out.items()) if name in self.needed}
 
     def name_of(self, version: Version, name: str) -> str:
-        """Return the name in the archive of a version's file."""
+        """Given a file of a version, return the name that the file has in the archive."""
         return os.path.normpath(f"{self.roots[version.root]}/{name}")
 
     def name_of_input(self, name: str) -> str | None:
-        """Return the archive name of a path from the working folder; None outside the project."""
+        """Given a path relative to the working folder, return the file's name in the archive.
+
+        Return None if the path is outside the project.
+        """
         path = absolute(name, self.source)
         for root, place in {self.source: ".", **self.roots}.items():
             if path.is_relative_to(root):
@@ -113,7 +117,10 @@ class ProjectFiles:
         return None
 
     def add_table(self, name: str, version: Version | None) -> None:
-        """Add a table of the study from a stored version, since the file may have been edited."""
+        """Add one of the study's input tables, with the content that a version has stored.
+
+        The file in the project may have been edited since the experiment.
+        """
         file = version.files.get(name) if version and self.roots[version.root] == "." else None
         if file is not None and file.is_copied:
             self._add_stored(self.source / name, name, file)
@@ -122,8 +129,8 @@ class ProjectFiles:
         """Add the files that runs need.
 
         Args:
-            every: the needs of each archived version. Where versions differ, the project folder
-                gets the file of the first version.
+            every: for each archived version, the files that its runs need. If a file differs
+                between versions, the project folder gets the content from the first version.
 
         Raises:
             UserError: a file of the model itself is excluded, or seems to contain a secret.
@@ -132,10 +139,10 @@ class ProjectFiles:
             root = self.store.root_of(version)
             place = "." if root == self.store.start_of(version) else f"models/{root.name}"
             self.roots |= {root: place, version.root: place}
-        # Two versions can share runs because they have the same files. If the archive kept a file
-        # for only one of them, the versions would differ in the archive, and the shared runs would
-        # not be valid for both. A file that one version needs is therefore packed for every version
-        # that has the file with the same `meaning`.
+        # Two versions can share runs if they agree on the relevant files. If the archive kept such
+        # a file for only one of them, the versions would differ in the archive, and the shared runs
+        # would not be valid for both. A file that one version needs is therefore packed for every
+        # version that has the file with the same `meaning`.
         wanted = {
             (name, needs.version.meanings.get(name))
             for needs in every
@@ -208,7 +215,7 @@ class ProjectFiles:
         return True
 
     def _add_inputs(self, needs: Needs) -> None:
-        """Add the individual files that runs have read and that their version does not cover."""
+        """Add the individual input files that were read by runs but are not in their version."""
         for name, recorded_hash in needs.inputs.items():
             path = absolute(name, self.source)
             archive_name = self.name_of_input(name)
@@ -224,7 +231,7 @@ class ProjectFiles:
                 self._add_file(path, archive_name, recorded_hash)
 
     def name_of_setting(self, given: str) -> str:
-        """Return the name in the archive of a path in a setting."""
+        """Given a path from a setting, return the name that the file has in the archive."""
         path = absolute(Path(given).expanduser(), self.source)
         return self.name_of_input(str(path)) or f"data/{path.name}"
 
@@ -302,9 +309,9 @@ class ProjectFiles:
                 write_whole(self.target / name, content)
                 (self.target / name).chmod(0o755 if is_executable else 0o644)
                 self.packed.add(name)
-            # Another experiment may need different content of this file, which could not be packed.
-            # A needed file therefore keeps its entry in `left_out`, although one variant is now
-            # packed.
+            # Another experiment may need this file with different content, and that content may
+            # have been left out. A needed file therefore keeps its entry in `left_out`, although
+            # one variant is now packed.
             if name not in self.needed:
                 self.left_out.pop(name, None)
             return True

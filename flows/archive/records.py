@@ -53,7 +53,7 @@ class Records:
 
         Args:
             project: the packed and left-out files of the project.
-            every: the needs of each archived version.
+            every: for each archived version, the files that its runs need.
             names: the paths that the archive shows and hides.
             tables: the file names of the run tables that are left out.
         """
@@ -120,7 +120,7 @@ class Records:
 
     def _reduce_record(self, record: Record) -> Record:
         agreeing = [pair for pair in self._contents if pair[0].agrees_with(record)]
-        if not agreeing:  # it covers the run's later steps, in an experiment that is not packed
+        if not agreeing:  # the record is from later steps, run by an unarchived experiment
             return {key: record[key] for key in record.keys() & {"all"}}
         # Models of one project have the same files, but differ in the files that every run uses.
         old, new = max(agreeing, key=lambda pair: pair[0].agrees_with({**record, "all": None}))
@@ -136,9 +136,10 @@ class Records:
         return new.record(Use(kept(use.paths), kept(use.trees), modules, kept(use.import_folders)))
 
     def _kept_inputs(self, needs: Needs) -> Iterator[tuple[str, str | None]]:
-        """Yield the inputs to check before runs are repeated, each with a new hash or None.
+        """Yield the inputs that must be checked before a run is repeated, as (name, hash) pairs.
 
-        A folder or pattern gets a new hash. None means that the recorded hash is kept.
+        For a folder or a pattern, the hash is computed again from the packed files. For other
+        inputs it is None, which means that the recorded hash is kept.
         """
         project = self._project
         names = self._names
@@ -156,7 +157,10 @@ class Records:
                 yield name, new_hash
 
     def _keeps_hash(self, name: str) -> bool:
-        """Return whether a missing file keeps its hash. Secrets do not: they could be guessed."""
+        """Return whether the archive keeps the hash of a missing file.
+
+        The hash of a secret is dropped, because the secret could be guessed from it.
+        """
         reason = self._names.missing.get(name)
         return reason not in (None, CONFIDENTIAL) and not is_secret(name, b"")
 
@@ -190,7 +194,10 @@ class Records:
         return Version(**version.model_dump() | changes)
 
     def _is_relevant_rule(self, rule: str, names: Sequence[str]) -> bool:
-        """Return whether a rule of `ignore` concerns the archive's model."""
+        """Return whether a rule of the setting `ignore` is kept in the archive.
+
+        A rule is kept if it reveals no hidden name, or if it matches one of `names`.
+        """
         matches = GitIgnoreSpec.from_lines([rule.removeprefix("!")]).match_file
         is_public = self._names.is_spelt_out(rule) and self.cleaned(rule) == rule
         return is_public or any(map(matches, names))

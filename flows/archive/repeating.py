@@ -10,10 +10,10 @@
 
 The ledger is only read, so a run that differs changes no stored result.
 
-Each run gets an `Agreement`. If `profit` was 1520.0, then 1520.0000000002 is *equal within
-rounding*, and 1520.1 is *different*, as is a run that fails. An exact comparison, as in `replay`,
-would call both different, and so could not distinguish a different processor from a different
-model.
+Each run gets an `Agreement`. If the stored `profit` is 1520.0, then a new value of 1520.0000000002
+is *equal within rounding*, and 1520.1 is *different*, as is a run that fails. An exact comparison,
+as in `replay`, would call both different, and so could not distinguish a different processor from a
+different model.
 
 The built-in model stores no series, so its steps can be compared only by the head of their hash
 chain. If its results agree and only the head differs, the run counts as equal within rounding, with
@@ -151,7 +151,10 @@ def _largest_needs(points: Iterable[ModelSettings]) -> Needs:
 def _runnable_settings(
     spec: RunSpec, frozen: dict[str, str], libraries: list[str]
 ) -> ModelSettings:
-    """Return a point's settings for the installed libraries; append changes to `libraries`."""
+    """Return a point's settings, adapted to run with the installed libraries.
+
+    Any differences from the recorded libraries are appended to `libraries`.
+    """
     settings = spec.config
     if isinstance(settings, ExternalSettings):
         if settings.frozen not in frozen:
@@ -210,11 +213,15 @@ def _compare_run(
 
 
 def verdict_of(found: RunComparison) -> tuple[Agreement, str]:
-    """Return the agreement of one run, and describe the first of its worst differences."""
+    """Return how well a repeated run agrees with the stored run, and an explanation.
+
+    The explanation describes the first difference that exceeds rounding. If there is none, it
+    describes the first rounding difference.
+    """
     if found.agreement == Agreement.NOT_COMPARED:
         return found.agreement, "it has no metric and no table. Written files are not compared"
-    # A ledger head changes with the last bit of any step, so a different head alone must not make a
-    # run count as different.
+    # The head of a hash chain changes if any step differs by even one bit, so a different head
+    # alone must not make a run count as different.
     measured = [difference for difference in found.differences if difference.part is not Part.HEAD]
     if not measured and found.differences:
         return Agreement.EQUAL_WITHIN_ROUNDING, OTHER_STEPS

@@ -1,9 +1,9 @@
 """Rewrite a stored experiment for the reviewer's machine. The run keys stay the same.
 
-The settings of the author's machine, such as servers and executors, get their defaults, and the
-ledger becomes SQLite. Paths become those in the archive, the model points to its reduced version
-(see `records.py`), and the path of the author's Python is removed. For example,
-`calibrate.data=/home/ann/shop/sales.csv` becomes `calibrate.data=sales.csv`.
+Settings that are specific to the author's machine, such as servers and executors, are reset to
+their defaults, and the ledger becomes SQLite. File paths are replaced by paths in the archive, the
+model points to its reduced version (see `records.py`), and the path of the author's Python is
+removed. For example, `calibrate.data=/home/ann/shop/sales.csv` becomes `calibrate.data=sales.csv`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
 
 OF_THE_MACHINE = ("tracking", "executor", "monitoring", "retention", "logging", "profiling")
-"""Sections that get their defaults. A reviewer must not publish to the author's server."""
+"""The sections that are reset to their defaults. A reviewer must not publish to the author's
+server."""
 FILES = {
     "calibrate": ("data",),
     "design": ("path",),
@@ -43,7 +44,7 @@ IGNORE = re.compile(r""" ('\+*ignore=(?:'"'"'|[^'])*'?|\+*ignore=\S*)""")
 
 
 def named_files(experiment: Experiment) -> list[tuple[str, str, str]]:
-    """Return section, key and value of an experiment's settings that name files."""
+    """Return (section, key, value) for each setting of an experiment that names a file."""
     all_settings = (experiment.config, *(point["settings"] for point in experiment.points))
     return list(
         dict.fromkeys(setting for settings in all_settings for setting in _file_settings(settings))

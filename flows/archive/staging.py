@@ -1,4 +1,4 @@
-"""Fill a temporary folder with the project of an archive and its workspace.
+"""Fill a temporary folder with an archive's project folder, including its workspace.
 
 The order in `stage` matters. Files come first, because the names that must be hidden are known only
 after every file is packed or left out. The text files of runs, the versions and the ledger are

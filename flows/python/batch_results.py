@@ -12,8 +12,8 @@ from quorumlab.flows.python.results import Results
 class BatchResults(Results):
     """Results that are also a sequence of rows, so that `pd.DataFrame(results)` works.
 
-    Only a call with `parameters` returns this class. If all results were iterable, Prefect and
-    pandas would treat them differently, which could break older programs.
+    Only a call with `parameters` returns this class. `Results` itself is not iterable, because
+    Prefect and pandas treat iterable objects differently, and that could break existing programs.
     """
 
     def __iter__(self) -> Iterator[dict[str, Any]]:

@@ -120,7 +120,8 @@ def load(
             finally:
                 ledger.dispose()  # the ledger reconnects if series are read later
 
-        # Analyse now, because the tables of such a study come from series that may be deleted.
+        # Analyse this kind of study now rather than on demand. Its tables are computed from series,
+        # which may be deleted in the meantime.
         if not method.traits.is_sample:
             conclude()
         points = [

@@ -9,8 +9,8 @@ rejects:
    `if __name__ == "__main__":`.
 3. A module that differs from its file, for example after an edit without a reload, or after
    `shop.RATE = 2`. `imported/` finds these differences.
-4. A module that imports another of the user's modules, if runs would find a different file of that
-   name.
+4. A module that imports another of the user's modules, where the runs would resolve that import to
+   a different file.
 
 A model that is defined in `__main__` cannot be imported at all. `notebook/` writes it to a file.
 
@@ -139,8 +139,8 @@ def _module_and_name_of(model: Any) -> tuple[ModuleType, str]:
 def _code_of(model: object) -> list[object]:
     """Return the instructions and defaults of a function, or of the methods of a class.
 
-    IPython's %autoreload updates the code of old objects in place, so they equal the new ones in
-    this respect.
+    IPython's %autoreload updates the code of old objects in place. An old object therefore gives
+    the same result here as its reloaded replacement.
     """
     parts = [v for _, v in sorted(vars(model).items())] if isinstance(model, type) else [model]
     functions = (function for part in parts for function in functions_in(part))
@@ -240,7 +240,7 @@ def _how_to_reload(sources: list[Source], name: str) -> str:
 
 
 def _expect_same_imports(sources: list[Source], name: str) -> None:
-    """Raise if runs would import a different file for a module, as their `sys.path` differs."""
+    """Raise if the runs would resolve an import to another file, given their own `sys.path`."""
     nodes = (node for source in sources for node in ast.walk(source.tree))
     if any(isinstance(node, ast.Attribute) and ast.unparse(node) == "sys.path" for node in nodes):
         return  # the model sets its own path

@@ -185,7 +185,9 @@ class Arguments:
     def _model_overrides(
         self, parameters: Parameters, policies: Mapping[str, object]
     ) -> tuple[list[str], dict[str, str]]:
-        """Return the overrides for the model and for converting stored strings back to objects.
+        """Return the overrides that select the model and the converters of its parameters.
+
+        A converter turns a stored string back into the object that the caller passed.
 
         `policies` maps labels to intervention functions that are defined in a notebook or script.
         The second return value has the `FILE.py:NAME` location of each of these functions.
@@ -287,7 +289,7 @@ def _expect_no_duplicates(from_arguments: Sequence[str], others: Sequence[str]) 
 
 
 def _expect_python(model: Any, names: Sequence[str]) -> None:
-    """Reject arbitrary objects as values, except as arguments of a Python function or class."""
+    """Raise if a parameter has objects as values, unless it is an argument of a Python model."""
     is_python = model is None or callable(model) or parts_of(str(model))
     for name in names:
         if "." in name or not (is_python or model in choices_of("model")):

@@ -48,11 +48,14 @@ class InterventionArgument:
         self._labels = labels_of(self._functions)
 
     def given_keys(self) -> list[str]:
-        """Return an override without a value for each key."""
+        """Return the string `KEY=` for each key, for use in the check for duplicate settings."""
         return [f"{key}=" for key in self._columns]
 
     def from_cells(self) -> dict[str, object]:
-        """Return the functions that runs cannot import, by label, to be written to a file."""
+        """Return the functions that must be written to a file because the runs cannot import them.
+
+        The keys are the labels of the functions.
+        """
         pairs = zip(self._labels, self._functions, strict=True)
         return {
             label: function

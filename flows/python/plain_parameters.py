@@ -231,7 +231,7 @@ def _expect_points(table: Any) -> None:
 
 
 def _cells_of(name: str, column: Any, default: Any) -> list[Any]:
-    """Return the values of a data frame column. NaN and NA are empty, but None is a value."""
+    """Return the values of a data frame column. NaN and NA become `EMPTY`, but None is kept."""
     pairs = zip(values_of(name, column), column.isna(), strict=False)
     cells: list[Any] = [
         EMPTY if is_empty and value is not None else value for value, is_empty in pairs

@@ -60,15 +60,15 @@ class Results(RunData, ResultCharts):
     """A row for each run: the label and values of its point, its replicate number, its state, its
     latest hash in the ledger, and its metrics."""
     steps: pd.DataFrame = field(repr=False)
-    """A row for each run and step. The last columns repeat the swept parameters without the prefix
-    `parameters.`."""
+    """A row for each run and step. The last columns contain the swept parameters again, under their
+    names without the prefix `parameters.`."""
     points: pd.DataFrame = field(repr=False)
     """A row for each point and metric, with the number of runs, the mean, its 95 % confidence
     interval and the standard deviation."""
     _results: ExperimentResults = field(repr=False)
     _conclude: Callable[[], Findings] = field(repr=False)
-    """Returns the findings. The runs are analysed on the first call, so that reading only the
-    tables costs no analysis."""
+    """Returns the findings. The runs are analysed on the first call, so a caller who only reads the
+    tables does not wait for the analysis."""
     _history: History = field(repr=False)
     _of_the_call: Sequence[str] = field(default=(), repr=False)
     """Warnings about the call that returned these results. With `quiet`, they are not printed."""
@@ -110,7 +110,7 @@ class Results(RunData, ResultCharts):
 
     @property
     def effects(self) -> pd.DataFrame:
-        """The effects in a sweep, with the shape and size of each.
+        """The effects of a sweep's factors on its metrics, with the shape and size of each effect.
 
         There is a row for each metric and each factor or pair of factors. The data frame is empty
         if the experiment is not a sweep.
@@ -150,7 +150,7 @@ class Results(RunData, ResultCharts):
             y: The quantity to draw: an outcome, an expression, a series or a formula, or a list of
                 these.
             color: The factor or factors that determine the colour of each curve, or `"part"`. In a
-                heat map, the factor of the rows.
+                heat map, this is the factor whose values form the rows.
             facet: A factor that splits the chart into panels, or two factors for the columns and
                 rows of panels.
             where: A filter on the points to draw, such as `{"tills": [2, 3]}`.
@@ -216,14 +216,14 @@ class Results(RunData, ResultCharts):
 
     @property
     def posterior(self) -> pd.DataFrame:
-        """Equally weighted draws from a calibration's posterior, with a column per fitted key."""
+        """Equally weighted draws from a calibration's posterior, one column per fitted setting."""
         import pandas as pd
 
         return pd.DataFrame(self._fit().posterior)
 
     @property
     def estimates(self) -> pd.DataFrame:
-        """The mean, standard deviation, median and 95 % interval of each key in a calibration."""
+        """The mean, standard deviation, median and 95 % interval of each calibrated setting."""
         import pandas as pd
 
         return pd.DataFrame(self._fit().estimates).set_index("key")
@@ -448,11 +448,13 @@ class Results(RunData, ResultCharts):
         """Return the percentiles of a series at each step, and its difference from a baseline.
 
         The data frame has a row for each point and step. The columns `p2.5` to `p97.5` are
-        percentiles across runs. `low` and `high` form a 95 % confidence band for the mean
-        `difference`, which holds at all steps simultaneously.
+        percentiles across runs. `difference` is the mean difference from the baseline. `low` and
+        `high` form a 95 % confidence band for that difference, and the band is valid for all steps
+        simultaneously.
 
         If there are more than 1,000 steps, each run is first averaged over spans of steps, and
-        `step` is the middle of a span. With more than 5,000 runs, this limit on the steps is lower.
+        `step` is the middle of a span. If there are more than 5,000 runs, this averaging starts at
+        fewer steps.
 
         Args:
             series: The name of a metric that has a value at each step, such as `"queue"`.

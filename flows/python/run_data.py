@@ -28,9 +28,9 @@ class RunData:
         """Return a data frame with a row for each finished run, with its parameters and results.
 
         The rows are the same as those of Mesa's `batch_run`. If the model collects data on its
-        agents, there is a row for each agent, and `collect.every` adds rows for earlier steps.
-        Columns are named after the parameters and results. If a result has the same name as a swept
-        parameter, the parameter's column is `parameters.NAME`.
+        agents, each run has a row for each agent. The setting `collect.every` adds rows for earlier
+        steps. Columns are named after the parameters and results. If a result has the same name as
+        a swept parameter, the parameter's column is `parameters.NAME`.
 
         Examples:
             >>> load("tills").to_frame().groupby("tills")["wait"].count().to_dict()

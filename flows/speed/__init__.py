@@ -13,8 +13,8 @@ experiment.
 `quorumlab benchmark --model flock.py:simulate --against HEAD` takes these steps:
 
 1. `subjects.py` finds the reference, and creates a subject for each version and point.
-2. `differences.py` lists the changed files, and refuses a reference whose runs use the current
-   files.
+2. `differences.py` lists the changed files, and rejects the comparison if the earlier version turns
+   out to use the current copy of a changed file.
 3. `turns.py` samples the versions alternately, until `versions.py` decides that the verdict is
    clear. `versions.py` then compares the results.
 4. `reports.py` builds the report, and `remarks.py` adds the notes that are needed to interpret it.

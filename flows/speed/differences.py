@@ -20,7 +20,7 @@ from quorumlab.sim_core.versions.version import Version, file_differences
 
 
 def differences(new: Subject, old: Subject) -> list[str]:
-    """Return the model, the files and the defaults that have changed."""
+    """Describe each change between two versions: in the files, the model's name or the defaults."""
     before = old.loaded.checkout.version
     after = new.loaded.checkout.version
     non_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
@@ -37,7 +37,7 @@ def differences(new: Subject, old: Subject) -> list[str]:
 
 
 def other_settings(points: Sequence[Mapping[str, Any]], compared: Sequence[Subject]) -> list[str]:
-    """Return the overrides that select each point of an experiment that was not compared.
+    """For each point of an experiment that was not compared, return the overrides that select it.
 
     Args:
         points: the settings of each point of the experiment.
@@ -74,7 +74,7 @@ def _model_settings(settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def expect_own_files(new: Subject, old: Subject) -> None:
-    """Check that the earlier version's runs have not used the current form of a changed file.
+    """Check that the earlier version's runs have not used the current copy of a changed file.
 
     Raises:
         UserError: the runs have used such a file, so the current file would be compared with

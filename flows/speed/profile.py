@@ -22,7 +22,8 @@ from quorumlab.sim_core.user_models.speed.timings import Timing, Turns
 SAMPLES = 3
 """The number of runs that are timed without a profiler."""
 SAMPLING_SECONDS = 30.0
-"""Once the timed runs have taken this long, no more are started, even before `SAMPLES`."""
+"""Once the timed runs have taken this long, no more are started, even if there are fewer than
+`SAMPLES`."""
 SHOWN = 8
 SMALLEST_SHARE = 0.005
 SMALLEST_BYTES = 10 * 2**10
@@ -73,7 +74,7 @@ class Profile:
         return text
 
     def time_sections(self) -> list[Section]:
-        """Return the tables of functions and lines by time, and of the named functions."""
+        """Return the tables of the slowest functions and lines, and of the timed functions."""
         sections = []
         if self.time is not None:
             time_stacks = self.time.stacks
@@ -96,7 +97,7 @@ class Profile:
         ]
 
     def memory_sections(self) -> list[Section]:
-        """Return the tables of lines by memory."""
+        """Return the tables of the source lines that hold the most memory."""
         if (memory := self.memory) is None:
             return []
         tables = {
@@ -182,7 +183,7 @@ class Profile:
 
 
 def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
-    """Time runs without a profiler, and then profile the time of additional runs.
+    """Measure a few runs without a profiler, and then execute more runs under a time profiler.
 
     Memory is not profiled here, because that takes the longest.
 

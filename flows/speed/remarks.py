@@ -11,7 +11,7 @@ from quorumlab.sim_core.user_models.measuring.subject import Subject
 from quorumlab.sim_core.user_models.speed.timings import Timing
 
 NOTABLE = 0.3
-"""The share of a first run's time above which the warm-up gets a note."""
+"""A note is shown if the warm-up takes more than this fraction of the time of a first run."""
 
 
 def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:

@@ -75,7 +75,7 @@ def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     """Return the runs with which a study of a user's model begins.
 
     Raises:
-        UserError: the study is of another model, or cannot be planned.
+        UserError: the study does not use a user's model, or cannot be planned.
     """
     if config.model != EXTERNAL.name:
         raise UserError(
@@ -90,7 +90,10 @@ def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
 def subjects_of(
     plan: Plan, points: Sequence[int], workspace: Path, version_name: str = ""
 ) -> Iterator[list[Subject]]:
-    """Yield a subject for each point. Processes and private copies end with the `with` block.
+    """Yield a list with a subject for each point.
+
+    When the `with` block ends, the subjects' processes are stopped and their private copies of the
+    project are deleted.
 
     Args:
         plan: the plan that contains the runs of the points.
@@ -128,7 +131,11 @@ def _settings(spec: RunSpec) -> ExternalSettings:
 
 
 def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
-    """Return a point's runs, extended to `N_SEEDS` unless the user chose seeds or draws."""
+    """Return `N_SEEDS` runs of a point, each with a different seed.
+
+    If the user chose the seeds, or if inputs are drawn for each run, return only the planned runs,
+    up to that number.
+    """
     runs = [
         spec
         for point_runs in plan.runs.by_point
@@ -176,8 +183,8 @@ def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Ref
     """Return the version that an experiment ran. Its model may be in a different file now.
 
     Raises:
-        UserError: the experiment has no stored version, or it ran several models that do not
-            include the current model.
+        UserError: the experiment has no stored version, or it ran several models and none of them
+            is the current model.
     """
     points = [experiment.config | point["settings"] for point in experiment.points]
     if not all(point.get("frozen") for point in points):

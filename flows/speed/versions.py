@@ -39,7 +39,8 @@ MAX_PAIRS = 40
 SHOWN = 3
 LOST_TABLES = ("table-too-large", "ragged-table", "tables-failed")
 NARROW = 1.12
-"""An interval whose ends are within this factor needs no more samples."""
+"""A confidence interval is narrow enough to stop sampling if its upper limit is less than this
+factor times its lower limit."""
 MAX_SECONDS = 600.0
 
 
@@ -52,7 +53,8 @@ class Rule:
     repeat: int | None = None
     """The number of pairs. By default, pairs are taken until the verdict is clear."""
     seconds: float = MAX_SECONDS
-    """After this time, a point gets no more pairs than `MIN_PAIRS`."""
+    """The time limit for one point. After it, sampling stops as soon as there are `MIN_PAIRS`
+    pairs."""
 
 
 @dataclass(frozen=True)
@@ -80,7 +82,7 @@ class Speed:
 
     @property
     def without_warm_up(self) -> Change | None:
-        """The change in a warm process, or None if `change` includes no warm-up anyway."""
+        """The time ratio without the warm-up, or None if `change` does not include a warm-up."""
         warm = self.turns.warm
         return self._change(warm) if self.counts_warm_up and warm else None
 

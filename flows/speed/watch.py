@@ -2,14 +2,14 @@
 
 The timing has a `Budget`. Points are timed one after the other, always in the same order, so that
 all experiments of a scheduled study measure the same points. A point is skipped if its comparison
-cannot fit into the remaining time: a model that takes 3 s to import and 2 s to run needs 14 x 5 s,
-which is more than a minute. If the budget runs out anyway, the current run is stopped. The
-experiment's `Night` record lists the points whose speed is unknown.
+cannot fit into the remaining time: a model that takes 3 s to import and 2 s to run needs 14 runs of
+5 s each, which is more than a budget of one minute. If the budget runs out anyway, the current run
+is stopped. The experiment's `Night` record lists the points whose speed is unknown.
 
-As with results, a point keeps the same reference for its speed, so that small slowdowns accumulate
-until they are detected. The reference moves to the current experiment when the point is faster,
-when the point has been reported as slower, and when only data files have changed, because the
-workload is then different.
+Each point is compared with the same reference from one experiment to the next, as is done for
+results. Small slowdowns thus accumulate until they are detected. The current experiment becomes the
+point's new reference in three cases: the point is faster, the point has been reported as slower, or
+only data files have changed, which makes the workload different.
 
 A slowdown does not fail a scheduled experiment, because `fail_on_worse` (`flows/deployed/study.py`)
 was released as a check of results only.
@@ -57,7 +57,8 @@ from quorumlab.tasks.read_table import ENDINGS
 MAX_POINTS = 8
 """The maximum number of timed points. They are spread evenly from the first to the last."""
 FEWEST_RUNS = 2 + 2 * MIN_PAIRS
-"""A point needs time for this many runs: one to try each version, and the pairs of a comparison."""
+"""The minimum number of runs needed to time a point: one trial run of each version, plus two runs
+for each of `MIN_PAIRS` pairs."""
 
 
 class _NotTimed(Exception):
@@ -89,9 +90,9 @@ def with_speed(
 ) -> Night:
     """Add the change in speed to a scheduled experiment, if the model's source code has changed.
 
-    The model is also timed if the study's time budget has changed, to decide the points that were
-    left open. The experiment's results already have their verdict, so a failed timing only adds a
-    note.
+    The model is also timed if the study's time budget has changed, so that points without a clear
+    verdict can get one. The experiment's results already have their verdict, so a failed timing
+    only adds a note.
 
     Args:
         night: the record of the scheduled experiment.
@@ -189,7 +190,10 @@ def _changed_files(old: Version, new: Version) -> set[str]:
 
 
 def _shortest_runs(records: Sequence[RunRecord]) -> dict[str, float]:
-    """Return each point's shortest run time, as a worker's first run also loads the model."""
+    """Return the duration of each point's shortest run.
+
+    The shortest is used because the first run in each worker also includes loading the model.
+    """
     by_time = sorted(records, key=lambda run: -run.wall_seconds)
     return {run.label: run.wall_seconds for run in by_time}
 
@@ -246,7 +250,10 @@ class _Watch:
         with ExitStack() as stack:
 
             def subjects(experiment: Experiment | None) -> list[Subject]:
-                """Start an experiment's version on first use. None means the current version."""
+                """Return the subjects for an experiment's version, and start them on first use.
+
+                If `experiment` is None, the current version is used.
+                """
                 name = experiment.name if experiment else ""
                 if name not in versions:
                     self.budget.check()

@@ -7,6 +7,6 @@ would reveal the difference, but would also repeat its side effects.
 
 - `sources.py` finds the model's file, and the files of the user's modules that the model imports.
 - `differences.py` compares a module with its file, and describes the first difference.
-- `bytecode.py` compares two functions by their instructions, which ignores comments and moved
-  lines.
+- `bytecode.py` compares two functions by their bytecode instructions, so that comments and line
+  numbers do not matter.
 """

@@ -18,8 +18,9 @@ from typing import Any
 
 WITHOUT_EFFECT = {"NOP", "NOT_TAKEN", "EXTENDED_ARG", "PUSH_NULL", "COPY_FREE_VARS"}
 SYNONYMS = {"LOAD_METHOD": "LOAD_ATTR"}
-"""Operations that count as equal. %autoreload compiles a function without the imports of its
-module, which changes the operation that calls the functions of an imported module."""
+"""Operations that are treated as equal. %autoreload compiles a function without the import
+statements of its module. Python then uses a different operation for a call such as
+`math.sqrt(x)`."""
 WRAPPED = ("__wrapped__", "py_func", "pyfunc", "func")
 
 

@@ -3,9 +3,9 @@
 Python keeps no copy of the source that it has imported. So `difference` uses three kinds of
 evidence:
 
-1. Names that the file defines exactly once are compared with the module: the instructions of
-   functions, and literal constants and defaults. This gives messages such as "RATE is 2 in memory,
-   but 3 in the file".
+1. Names that the file defines exactly once are compared with the module: functions by their
+   instructions, and constants and default arguments by their values if these are literals. This
+   gives messages such as "RATE is 2 in memory, but 3 in the file".
 2. An edit of a computed value, such as `RATE = load("a.csv")`, can only be detected by comparing
    the source with the .pyc file that the import wrote.
 3. If there is no .pyc file, the source is compared with the instructions that an earlier call
@@ -38,8 +38,8 @@ from quorumlab.flows.python.imported.sources import (
 
 LITERALS = (bool, int, float, str, tuple, list, dict, set)
 _seen: dict[str, tuple[object, list[object]]] = {}
-"""For each checked module: its `__spec__`, which every import creates again, and its instructions
-at the time of the check."""
+"""The `__spec__` and the instructions of each module at the time when it was last checked. Every
+import creates a new `__spec__`, so the `__spec__` identifies the import."""
 
 
 def difference(source: Source, variables: set[str]) -> str | None:
@@ -86,7 +86,10 @@ def has_other_cache(source: Source) -> bool:
 
 
 def _is_cache_from_import(source: Source) -> bool:
-    """Return whether the .pyc file is at least as new as the import, and so reveals any edit."""
+    """Return whether the .pyc file can be relied on to be at least as new as the import.
+
+    If so, a difference between the .pyc file and the source shows that the source was edited.
+    """
     cache = source.cache()
     is_written = (
         not sys.dont_write_bytecode and not has_autoreload() and _is_compiled_as_usual(source)
@@ -181,7 +184,10 @@ def _literal_differences(
 
 
 def _may_change(source: Source, value: ast.expr | None) -> bool:
-    """Return whether the file uses a list, dictionary or set other than to look up items."""
+    """Return whether the file may modify a list, dictionary or set.
+
+    Any use other than looking up an item is treated as a possible modification.
+    """
     parents = {part: node for node in ast.walk(source.tree) for part in ast.iter_child_nodes(node)}
     names = set(names_bound_by(parents[value])) if value else set()
     for use in parents:

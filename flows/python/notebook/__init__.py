@@ -11,14 +11,14 @@ file*, together with everything that it reads. After the cells
     quorumlab.run(model=grow, parameters={"size": [1, 2]})
 
 there is a file `grow_from_cells.py` with `grow` and `RATE = 0.3`. From then on, this file is an
-ordinary model. Names in the code call this *carrying*, as in `CannotCarry`. They also say *cells*
-for any source of `__main__`: a script counts as one cell.
+ordinary model. Identifiers in this package use *carry* for this copying, as in `CannotCarry`. They
+use *cells* for any source code of `__main__`, so a script is treated as a single cell.
 
 A model from a script is copied only if importing the script would give a different model.
 
 1. `ways.py` chooses between copying and importing. `imported_script.py` and `repeatable.py`
-   determine whether a script can be imported, and `earlier_runs.py` determines which method stored
-   experiments used.
+   determine whether a script can be imported, and `earlier_runs.py` determines which of the two
+   methods was used for the stored experiments.
 2. `model_file.py` generates the model file, in the following steps.
 3. `cells.py` finds the statement that defined a function or class. `cell_source.py` gets the source
    of its cell, and `script.py` distinguishes a script from a notebook.

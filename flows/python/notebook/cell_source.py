@@ -32,7 +32,10 @@ MARIMO_DECORATORS = ("app.function", "app.class_definition")
 
 
 def tree_of(code: CodeType) -> ast.Module:
-    """Return the tree that defines a function. The tree is cached, so do not modify it."""
+    """Return the syntax tree of the cell or script that defines a function.
+
+    The tree is cached, so do not modify it.
+    """
     codes = code, *codes_in(code)
     names = {
         name for nested in codes for name in (*nested.co_qualname.split("."), *nested.co_names)
@@ -41,7 +44,9 @@ def tree_of(code: CodeType) -> ast.Module:
 
 
 def with_private_names(text: str, names: Collection[str]) -> ast.Module:
-    """Parse source code, and rename private names to marimo's versions if these are in `names`.
+    """Parse source code, and rename cell-private variables as marimo does.
+
+    A variable is renamed only if its new name is in `names`.
 
     >>> ast.unparse(with_private_names("lambda _a: _a + _b", ["_cell_Hbol_a", "_cell_Hbol_b"]))
     'lambda _a: _a + _cell_Hbol_b'

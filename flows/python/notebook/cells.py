@@ -58,7 +58,8 @@ class Cells:
     def of(cls, model: object = None) -> Cells:
         """Return the `__main__` in which a model was defined, by default the current `__main__`.
 
-        The two differ after IPython's `%run`, and under `python -m cProfile`.
+        The model's `__main__` differs from the current one after IPython's `%run`, and under
+        `python -m cProfile`.
         """
         members = list(vars(model).values()) if isinstance(model, type) else [model]
         for function in (function for member in members for function in functions_in(member)):
@@ -156,7 +157,10 @@ class Cells:
 
     @cached_property
     def executed(self) -> list[ast.AST]:
-        """The statements of all cells, except function bodies that a script does not itself run."""
+        """The statements of all cells, without the bodies of functions.
+
+        The bodies of functions that a script itself calls, such as `main()`, are included.
+        """
         blocks = [*map(parsed, self._texts), *(self.script.called if self.script else ())]
         return [node for block in blocks for node in statements_in(block, FUNCTIONS)]
 

@@ -71,7 +71,8 @@ class Definitions(Values):
         self.generators: list[str] = []
         """The variables that are random generators. Each run creates these again from its seed."""
         self._deferred = deque[tuple[str, str]]()
-        """The variables that functions read when they are called, each with the function's name."""
+        """Pairs of a variable and the name of a function that reads this variable when it is
+        called."""
         self._bound = set[str]()
         self._unfinished = set[int]()
 
@@ -86,11 +87,17 @@ class Definitions(Values):
                     _expect_same_outline(name, value, getattr(self.draft.module, name))
 
     def add(self, statement: str) -> None:
-        """Add a statement, after the variables of any function from a cell that it calls."""
+        """Add a statement to the draft.
+
+        If the statement calls a function from a cell, the variables that this function needs are
+        added first.
+        """
         self.draft.add(statement, self.bind)
 
     def bind(self, name: str, reader: str = "the model") -> bool:
-        """Assign a variable its value from the notebook. Return whether the draft still lacked it.
+        """Add a variable to the draft, with the value that it has in the notebook.
+
+        Return True if the variable was added, and False if it was already there or is not needed.
 
         Args:
             name: The name of the variable.
@@ -114,7 +121,10 @@ class Definitions(Values):
         return True
 
     def definition(self, value: Any, name: str) -> str | None:
-        """Return an expression for a definition from a cell or a random generator, or else None."""
+        """Return an expression for a random generator, or for a function or class from a cell.
+
+        Return None for any other value.
+        """
         if type(value) in GENERATORS:
             return self._generator(value, name or self.draft.new_name("generator"))
         if isinstance(value, MethodType) or not (callable(value) or isinstance(value, TypeVar)):
@@ -270,7 +280,10 @@ class Definitions(Values):
         ]
 
     def _unless_recursive(self, value: object, source: ast.expr) -> ast.expr:
-        """Return a node for a class attribute, or `source` if the attribute was filled later.
+        """Return a syntax node for the value of a class attribute.
+
+        If the attribute was defined as empty and filled later, return its original `source`
+        instead.
 
         Such an attribute may contain instances of its own class, so `_update` sets it after the
         class has been defined.
@@ -301,7 +314,7 @@ class Definitions(Values):
                 _expect_same_outline(f"{name}.{key}", member, vars(copy).get(key))
 
     def _define(self, name: str, source: str) -> None:
-        """Add a definition, after the variables that it reads at definition time."""
+        """Add the variables that a definition reads at definition time, and then the definition."""
         tree = ast.parse(source)
         for node in list(ast.walk(tree)):
             self._quote_annotation(node)
@@ -395,7 +408,8 @@ def _is_data(name: str, kind: type) -> bool:
 def globals_in(code: CodeType, *, is_run_at_once: bool = True) -> Iterator[tuple[str, bool]]:
     """Yield each global name that a code object reads, and whether it is read immediately.
 
-    The top level and class bodies read immediately. A function reads only when it is called.
+    Top-level code and class bodies read their names immediately. A function reads its names only
+    when it is called.
     """
     assigned = set()
     for step in dis.get_instructions(code):

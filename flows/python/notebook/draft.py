@@ -95,7 +95,10 @@ class Draft:
         self.statements.append(text)
 
     def add_unexecuted(self, text: str, stand_in: dict[str, object]) -> None:
-        """Add a definition without executing it. In this process, `stand_in` provides its name."""
+        """Add a definition to the file without executing it.
+
+        The draft's module gets the names and objects in `stand_in` instead.
+        """
         vars(self.module).update(stand_in)
         self.statements.append(text)
 

@@ -2,8 +2,9 @@
 
 A script's model can reach the runs in several *forms*, and different releases have chosen different
 forms. The run key depends on the form, so runs of one form are never reused for another. `ways.py`
-uses the stored forms for two purposes: to continue an experiment in its old form if that gives the
-same results, and otherwise to keep the experiment's name from being rejected as taken.
+uses the stored forms for two purposes. If the old form gives the same results, the experiment is
+continued in that form. Otherwise the old experiment is renamed, so that the call does not fail
+because its name is taken.
 """
 
 from __future__ import annotations
@@ -57,7 +58,7 @@ class Place(NamedTuple):
             return {stored.name: stored.config for stored in ledger.experiments()}
 
     def stored_forms(self, file: Path, program: str = "") -> dict[str, Form]:
-        """Return the form of each experiment that used this model, by name, the latest first.
+        """Map the name of each experiment that used this model to its form, the latest first.
 
         Args:
             file: The path of the generated model file.

@@ -1,10 +1,10 @@
 """Determine whether the runs can import a script, instead of getting copies of its values.
 
-An import executes the top level again, so each run starts in the same state as the script. Objects
-that were identical stay identical, and a call of the model under the *guard*,
-`if __name__ == "__main__":`, leaves no state behind. But an import also skips all other code under
-the guard. This module reads the script's source to decide whether that matters. In this example,
-the model reads `PRICES` and `LIMIT`:
+An import executes the top level again, so each run starts in the same state as the script. Two
+variables that refer to one object in the script do so in the runs too. If the script calls the
+model under the *guard*, `if __name__ == "__main__":`, the state from that call does not reach the
+runs. But an import also skips all other code under the guard. This module reads the script's source
+to decide whether that matters. In this example, the model reads `PRICES` and `LIMIT`:
 
     PRICES, LIMIT = np.load("prices.npy"), 5
     if __name__ == "__main__":
@@ -12,10 +12,10 @@ the model reads `PRICES` and `LIMIT`:
         tidy(PRICES)               # a possible change: copy, or else import with a warning
         LIMIT = 10                 # a certain change: the script is never imported
 
-It must also be safe to execute the top level again. That is not the case if the top level gives
-different values each time (`repeatable.py`), writes files or asks for input. The model of such a
-script is copied if possible. But if the copy would include state from an earlier call of the model,
-`ways.py` prefers an import where it can.
+It must also be safe to execute the top level again. It is not safe if the top level gives different
+values each time (`repeatable.py`), writes files or asks for input. The model of such a script is
+copied if possible. But if the copy would include state from an earlier call of the model, `ways.py`
+prefers an import where it can.
 
 The runs import a file that contains `top_level`, not the script itself. Otherwise any edit under
 the guard, such as more replicates or another plot, would make a new version of the model, and no
@@ -91,13 +91,13 @@ SELECTING = frozenset(
     {"min", "max", "sorted", "list", "tuple", "set", "dict", "copy", "array", "Series", "DataFrame"}
     | {"get", "keys", "values", "items", "most_common", "enumerate", "zip"}
 )
-"""Functions and methods that modify nothing, but return a container's items. That is harmless if
-the items are immutable."""
+"""Functions and methods that do not modify a container, but return its items. The caller could then
+modify those items, so such a call is harmless only if they are immutable."""
 BY_NAME = frozenset({"globals", "eval", "exec", "modules", "import_module", "__import__"})
 """Names through which code can access variables and modules that its source does not mention."""
 OF_RUNS = frozenset({"__init__", "step", "metrics", *RUN_METHODS, *SETUP_METHODS})
-"""The methods that every run calls. If the guarded code calls them, that counts as trying out the
-model, not as changing it."""
+"""The methods that every run calls. If the guarded code calls them, the call is treated as a trial
+run of the model, and not as a change to the model."""
 IMPORTS = (ast.Import, ast.ImportFrom)
 FILE_NAME = frozenset({"stem", "with_suffix", "splitext", "basename"})
 CLOCK_SECONDS = 5.0
@@ -140,7 +140,10 @@ class ImportedScript:
 
     @cached_property
     def top_level(self) -> list[ast.stmt]:
-        """The statements above the guard, except functions and constants used only under it."""
+        """The statements above the `__main__` guard.
+
+        Functions and constants that only the guarded code uses are left out.
+        """
         statements = self._statements_above
         needed = [node for node in statements if not _is_without_effect(node)]
         binding: dict[str, list[ast.stmt]] = {}
@@ -213,7 +216,7 @@ class ImportedScript:
 
     @property
     def is_repeatable(self) -> bool:
-        """Whether runs that execute the top level again get the same values as this process."""
+        """Whether executing the top level in a run gives the same values as in this process."""
         return self.can_be_executed_again and (self.needs_import or not self.reads_surroundings)
 
     @property
@@ -233,7 +236,8 @@ class ImportedScript:
         if has_chance(self._run_by_import, self.cells.variables) or self._shares_generator:
             return False
         used_by_import = words_in(self._run_by_import)
-        # With `needs_import`, a copy would certainly lack something.
+        # If `needs_import` is true, a copy would certainly be incomplete. An import is then
+        # accepted even if values from the user's modules may vary.
         return self.needs_import or not varies_in(self._sources, used_by_import)
 
     @property
@@ -301,7 +305,10 @@ class ImportedScript:
         return names - used
 
     def _harmless_uses(self, node: ast.AST) -> Iterator[ast.AST]:
-        """Yield the variables that a statement only reads, calls, or passes as the model."""
+        """Yield the variables that a statement uses harmlessly.
+
+        A use is harmless if it only reads the variable, calls it, or passes it as the model.
+        """
         for part in ast.walk(node):
             used: list[ast.expr] = []
             match part:
@@ -397,7 +404,10 @@ class ImportedScript:
 
     @cached_property
     def _only_in_script(self) -> list[ast.stmt]:
-        """The guarded statements, and the definitions that they use other than through the model."""
+        """The guarded statements, and the functions and classes that these statements use.
+
+        A definition that they reach only through the model is not included.
+        """
         others = {name: nodes for name, nodes in self._definitions.items() if name != self.name}
         statements = list(self._guarded)
         for node in statements:  # the list grows during the loop
@@ -468,7 +478,7 @@ class ImportedScript:
 
     @property
     def _line(self) -> int:
-        """The line of the top level that is being executed."""
+        """The number of the top-level line that the script is currently executing."""
         return self.script.calls[0][0]
 
     @cached_property
@@ -566,7 +576,7 @@ def _globals_read_by(node: ast.stmt) -> set[str]:
 
 
 def _is_without_effect(node: ast.stmt) -> bool:
-    """Return whether a statement only defines a function or assigns a value, without any call."""
+    """Return whether a statement is a function definition or an assignment that calls nothing."""
     if isinstance(node, FUNCTIONS):
         return not node.decorator_list and not _calls(outside_functions(node))
     is_named = isinstance(node, ast.Assign) and all(isinstance(t, ast.Name) for t in node.targets)

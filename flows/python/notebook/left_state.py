@@ -1,4 +1,4 @@
-"""Find the variables in which a call of the model before the experiment may have left state.
+"""Find variables that may still hold state from a call of the model before the experiment.
 
     waits = []
     def simulate(load):
@@ -11,9 +11,9 @@ If the current value of `waits` is copied, each run begins with the waits of tha
 value alone does not show which code filled it, so a `Reader` analyses the source in two passes:
 
 1. The model's code, including the user's functions and classes that it uses. A variable is *state*
-   if the model modifies it, and also reads it without having reset it. So these are not state: a
-   log that is only written, a list that the model clears first, and a setting that the model
-   overwrites with a parameter.
+   if the model modifies it, and also reads it without having reset it. The following are therefore
+   not state: a log that is only written, a list that the model clears first, and a setting that the
+   model overwrites with a parameter.
 2. The script or the cells, up to the call of quorumlab. This pass determines whether the model has
    been called, and which variables have been reset since.
 
@@ -102,9 +102,10 @@ class Scope:
     local: dict[str, Known | None] | None = None
     """The local names, each with its object if that is known. None at the top level."""
     is_certain: bool = True
-    """False in a branch, where a reset may not happen."""
+    """False inside a conditional branch, where a statement that resets a variable may be
+    skipped."""
     last_line: int = sys.maxsize
-    """The line that is being executed now, if these statements are on the call stack."""
+    """If these statements are on the call stack, the number of the line that is being executed."""
     depth: int = 0
     """The number of nested calls that lead to this scope."""
 
@@ -162,7 +163,7 @@ class Reader:
                 self.follow(method, _bind_receiver(instance, method.value, arguments), scope)
 
     def has_read(self, change: Change) -> bool:
-        """Return whether a changed slot has been read, directly or with an enclosing object."""
+        """Return whether a changed slot has been read, alone or as part of an enclosing object."""
         holder, key = change.way[-1]
         if key is ANY and any(object_id == holder for object_id, _ in self.reads):
             return True
@@ -443,7 +444,7 @@ class LeftState(NamedTuple):
 
 
 def left_state(cells: Cells, model: object, blocks: Sequence[Sequence[ast.stmt]]) -> LeftState:
-    """Return the state that calls of a model in the blocks of statements may have left behind."""
+    """Return the state that may be left over from calls of the model in `blocks`."""
     script = Reader(cells, model)
     for block in blocks[:-1]:
         script.block(block, Scope(cells.variables))
@@ -488,7 +489,7 @@ def _first_item(known: Known) -> Known | None:
 
 
 def _bind_receiver(owner: Known | None, method: object, arguments: Arguments) -> Arguments:
-    """Return the arguments of a call, with the object of a method as the first."""
+    """Return the arguments of a call. For a method call, insert `self` or `cls` as the first."""
     if owner is None or isinstance(method, staticmethod | type):
         return arguments
     if isinstance(method, classmethod):

@@ -109,7 +109,8 @@ def lost_changes(
         cells: The notebook or script to search.
         modules: The modules that the runs import.
         passed: The objects that are passed as parameters. Changes to them do reach the runs.
-        set_up: The script's settings in other modules, of which the model file repeats some.
+        set_up: The settings that the script has made in other modules. The model file repeats some
+            of them.
         aliases: The result of `aliases_changed`.
         copied: The IDs of the objects whose current contents are in the model file. Changes to them
             reach the runs too.
@@ -221,7 +222,10 @@ def _changed_by(statement: ast.AST) -> Iterator[ast.expr]:
 
 
 def _owners(node: ast.expr, cells: Cells) -> list[object]:
-    """Return the objects along `a.b.c`, with None where that would require executing code."""
+    """Given `a.b.c`, return the values of `a`, `a.b` and `a.b.c`.
+
+    A value is None if it cannot be determined without executing code.
+    """
     match node:
         case ast.Name(name):
             return [cells.variables.get(name)]

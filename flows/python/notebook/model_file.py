@@ -61,8 +61,8 @@ from quorumlab.sim_core.versions.freeze import FROM_CELLS
 Choices = Mapping[str, Mapping[str, object]]
 """For each parameter, its values by their labels."""
 POLICIES = "intervention.apply"
-"""The key in `Choices` for the functions of an intervention. Instead of a lookup function, each of
-these has a separate `FILE.py:NAME` in `ModelFile.lookups`."""
+"""The key in `Choices` for the functions of an intervention. These functions are not found through
+a lookup function. Instead, each has a separate `FILE.py:NAME` entry in `ModelFile.lookups`."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +83,9 @@ class ModelFile:
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
-        """Write the file, and lock it for the `with` block, which stores the model's version.
+        """Write the file, and hold a lock during the `with` block.
+
+        The caller stores the model's version inside the block.
 
         The lock is needed because several processes may run one script at once, each with different
         values.
@@ -147,9 +149,9 @@ def model_file(
         title: The start of the file's name, usually the name of the model.
         model: The function or class, or None if the file needs only parameter values.
         choices: For each parameter that takes objects, its values by label.
-        passed: The objects that reach the runs as parameters, including any changes made to them.
-            Such changes therefore cause no warning.
-        home: The module of the model, if the runs import the model instead.
+        passed: The objects that are passed as parameters. The runs get them in their current state,
+            so changes to them cause no warning.
+        home: The module of the model, if the model is imported by the runs rather than copied.
 
     Raises:
         ConfigurationError: Something that the model or the values need cannot be copied.
@@ -211,7 +213,7 @@ def _with_imports(modules: set[str]) -> set[str]:
 
 
 def _is_written(change: Change, writer: Definitions, assigned: set[str]) -> bool:
-    """Return whether the file contains a changed value. Otherwise the runs import it again."""
+    """Return whether a changed value is copied into the file, rather than imported by the runs."""
     cells = writer.cells
     holder = change.holder
     is_of_cells = holder is cells.variables or cells.has_defined(holder)

@@ -16,8 +16,8 @@ with the current contents, because the script or a cell may have changed them:
 
 Parts are recognised by identity, so it does not matter how the model got a part: by a lookup, from
 a function, or inside another object. Only modules that the runs import anyway are searched. In a
-library, only the variables that the script mentions are searched, since the other variables include
-caches.
+library's module, the search covers only the variables that the script mentions, because some of the
+other variables are caches.
 
 An object inside a part is written as a plain copy, unless something outside that part also refers
 to it. Otherwise each row of a large table would need separate statements.
@@ -76,7 +76,8 @@ class ModuleParts:
         self._cells = cells
         self._places: dict[int, Place] = {}
         self._all_paths: dict[int, list[Place]] = {}
-        """For each object ID, an access path through each object that refers to it."""
+        """The access paths of each object, by ID. There is one path for each object that refers to
+        it."""
         self._kept: list[object] = []
         """References to the objects that have an access path, so that their IDs are not reused."""
         self._assigned = {
@@ -84,8 +85,9 @@ class ModuleParts:
             for target, _ in self._assignments
             if isinstance(target, ast.Attribute | ast.Subscript)
         }
-        """Pairs of IDs: a container or object, and a value that the cells have assigned into it.
-        After a fresh import, a different value is in that position."""
+        """A pair of IDs for each assignment such as `owner.name = value` or `owner[key] = value` in
+        the cells: the ID of the owner and the ID of the value. After a fresh import, the owner
+        would not hold that value."""
         roots = list(self._roots(modules))
         # A call of the model may have stored a part under a second path, which a fresh import
         # lacks. So variables that functions assign are searched last, and variables that the script
@@ -116,7 +118,10 @@ class ModuleParts:
         return None if inside and is_private else place
 
     def places_of(self, value: object) -> list[Place]:
-        """Return the access path of a part, followed by fallbacks in case an import lacks it."""
+        """Return a part's access paths.
+
+        The later paths are fallbacks, in case the first does not exist after a fresh import.
+        """
         return self._all_paths[id(value)][:MAX_PLACES]
 
     def variables_with(self, values: Iterable[object]) -> set[str]:
@@ -249,7 +254,10 @@ def all_parts(value: object, is_leaf: Callable[[object], bool] | None = None) ->
 
 
 def _step_to(key: object, index: int) -> str:
-    """Return the access step to a dictionary item, by position if the key has no literal."""
+    """Return the access step to a dictionary item.
+
+    If the key cannot be written as a literal, the step selects the item by its position.
+    """
     keys = key if type(key) is tuple else (key,)
     if all(type(element) in (str, int, bool, type(None)) for element in keys):
         return f"[{key!r}]"

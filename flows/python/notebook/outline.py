@@ -1,8 +1,8 @@
 """Describe functions and classes, so that a copy can be compared with its original.
 
 `==` cannot do that: two functions are never equal, and the instances of a copied class have a
-different type. An *outline* consists of plain values instead: the names of classes, the
-instructions and defaults of functions, and the contents of containers and arrays.
+different type. An *outline* consists of built-in values that `==` can compare: the names of
+classes, the instructions and defaults of functions, and the contents of containers and arrays.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def enclosed_by(function: FunctionType) -> dict[str, Any]:
 
 
 def outline(value: Any, depth: int = 0) -> object:
-    """Return a comparable description of a value's code and data. A class gives only its name."""
+    """Return a comparable description of a value's code and data. For a class, return its name."""
     if isinstance(value, type):
         return value.__name__
     if isinstance(value, FunctionType) and value.__globals__.get("__name__", "").startswith(
@@ -64,7 +64,10 @@ def outline(value: Any, depth: int = 0) -> object:
 
 
 def _layout_free_instructions(code: CodeType) -> list[object]:
-    """Return the code's instructions after `ast.unparse`, as jumps depend on line breaks."""
+    """Return the instructions that the code has after a round trip through `ast.unparse`.
+
+    The round trip normalises line breaks, which can affect the jump instructions.
+    """
     original = instructions(code)
     for as_written, unparsed in _compile_original_and_unparsed(tree_of(code)):
         if as_written.co_name == code.co_name and instructions(as_written) == original:

@@ -62,7 +62,7 @@ DRAWING = ("sample", "rvs", "urandom", "SystemRandom")
 
 
 def has_chance(nodes: Sequence[ast.AST], variables: Mapping[str, Any]) -> bool:
-    """Return whether the nodes may draw without a fixed seed, or call an unknown library."""
+    """Return whether the nodes may draw unseeded random numbers, or call an unknown library."""
     calls = [node for node in nodes if isinstance(node, ast.Call)]
     seeded = {_generator_behind(c, variables) for c in calls if word_of(c.func) == "seed"}
     is_seeding = any(word_of(call.func) in SEEDING or _seeds_of(call) for call in calls)
@@ -83,7 +83,7 @@ def varies_in(modules: Iterable[ModuleType], words: set[str]) -> bool:
 
     Args:
         modules: The user's modules. The user's modules that they import are checked too.
-        words: The names that the script uses. Functions with these names count as called.
+        words: The names that the script uses. Functions with these names are assumed to be called.
     """
     sources = [source for module in modules for source in sources_of(module)]
     executed = {source: list(outside_functions(source.tree)) for source in sources}

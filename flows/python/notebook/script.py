@@ -66,7 +66,10 @@ class Script:
 
     @cached_property
     def passed(self) -> list[ast.stmt]:
-        """The statements that have certainly run: those before the call in its enclosing blocks."""
+        """The statements that have certainly been executed.
+
+        These precede a call that is now on the stack, in the same block or in an enclosing block.
+        """
         statements = (
             statement for call in self.calls for statement in _statements_before(self.tree, call)
         )

@@ -61,8 +61,8 @@ class SetUp:
     """Library settings that cannot be repeated, because they may not have been executed or their
     values are unknown."""
     changed_names: set[str] = field(default_factory=set)
-    """The names of the assigned variables and attributes. They differ from their files on
-    purpose."""
+    """The names of the variables and attributes that the script assigns in other modules. Their
+    values are expected to differ from those in the modules' files."""
 
     def __post_init__(self) -> None:
         for node in self.cells.executed:
@@ -119,7 +119,10 @@ class SetUp:
         return texts
 
     def _targets_of(self, node: ast.AST) -> list[ast.expr]:
-        """Return an assignment's targets in the model's modules, such as `rates.TABLE["a"]`."""
+        """Return those targets of an assignment that belong to a module which the model uses.
+
+        An example is `rates.TABLE["a"]`.
+        """
         targets = node.targets if isinstance(node, ast.Assign) else []
         if isinstance(node, ast.AugAssign | ast.AnnAssign):
             targets = [node.target]
@@ -134,7 +137,7 @@ class SetUp:
         ]
 
     def _container_in(self, node: ast.AST) -> ast.expr | None:
-        """Return the container of a user's module in `TABLE[key] = 1` or `TABLE.update()`."""
+        """Return `TABLE` in `TABLE[key] = 1` or `TABLE.update()`, if it is in a user's module."""
         match node:
             case ast.Assign([ast.Subscript(owner, key)]) | ast.AugAssign(ast.Subscript(owner, key)):
                 if isinstance(key, ast.Constant):

@@ -94,18 +94,22 @@ class Values(ABC):
         self._inside: Place = ()
         """The access path of the module part whose contents are being written."""
         self._originals: dict[int, object] = {}
-        """The original of each copy that `stand_in_for` has made, by the ID of the copy."""
+        """Maps the ID of each copy made by `stand_in_for` to the original object."""
         self._existing = ""
         """The name of the function in the model file that looks up module parts."""
         self._roots = {project_folder()} if cells.script else set()
-        """The folders of which each run of a script gets a private copy."""
+        """For a script, the folders that are copied for each run, so that the run has private
+        files."""
         if cells.script and not draft.path.is_relative_to(project_folder()):
             self._roots.add(draft.path.parent)
         self._root_names: dict[Path, str] = {}
 
     @abstractmethod
     def definition(self, value: Any, name: str) -> str | None:
-        """Return an expression for a definition from a cell or a random generator, or else None."""
+        """Return an expression for a random generator, or for a function or class from a cell.
+
+        Return None for any other value.
+        """
 
     @abstractmethod
     def add(self, statement: str) -> None:
@@ -149,8 +153,8 @@ class Values(ABC):
     def existing(self, value: object, new: str) -> str | None:
         """Return an expression that looks up a value in its module, or None if it is in no module.
 
-        The expression evaluates to `new` if the lookup fails. It also does so in the draft, whose
-        statements must not modify the caller's objects.
+        The expression evaluates to `new` if the lookup fails. In the draft it always evaluates to
+        `new`, because the draft's statements must not modify the caller's objects.
 
         Args:
             value: The object that may be a module part.
@@ -217,7 +221,11 @@ class Values(ABC):
 
     @contextmanager
     def _content_of(self, value: object) -> Iterator[None]:
-        """Within the block, write objects that only `value` contains as plain copies."""
+        """Mark `value` as the object whose contents are written during the `with` block.
+
+        Objects that are reachable only through `value` are then copied, and not looked up in a
+        module.
+        """
         self.copied[id(value)] = value
         outer = self._inside
         original = self._originals.get(id(value), value)
@@ -248,11 +256,13 @@ class Values(ABC):
         return bytes(compressed + compressor.flush())
 
     def _in_project(self, text: str) -> str | None:
-        """Return an expression for a script's absolute path, if runs have a private copy of it.
+        """Return an expression that points an absolute path into the run's private project copy.
 
-        `Path(__file__).parent / "out.csv"` then refers to that copy, as it does in an imported
-        file. The literal path would make all runs write to the same file, and would tie an archive
-        to this machine.
+        Return None if the path is outside the folders that are copied for each run.
+
+        A value such as `Path(__file__).parent / "out.csv"` thus refers to the run's copy, as it
+        does in an imported file. The literal path would make all runs write to the same file, and
+        would tie an archive to this machine.
         """
         roots = [root for root in self._roots if f"{text}{os.sep}".startswith(f"{root}{os.sep}")]
         if not roots:
@@ -453,8 +463,7 @@ def _without_cache(state: Any) -> Any:
     """Return the state of a pandas object, without the cache that reading the object fills.
 
     If pandas renames its private `_cache`, the model still gets the same values. The source would
-    merely change whenever a cell reads the object, so runs would be repeated that could have been
-    reused.
+    merely change whenever a cell reads the object, so runs would be repeated instead of reused.
     """
     if type(state) is tuple:
         return tuple(map(_without_cache, state))

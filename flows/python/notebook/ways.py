@@ -140,9 +140,10 @@ def _handle_other_forms(
 ) -> None:
     """Handle stored experiments that got the model in a different form than `form`.
 
-    If the experiment with the requested name has a different form, have it renamed. Otherwise, if
-    no stored experiment has `form` yet and the latest has a form in `suspect`, warn that its runs
-    are not reused. `suspect` maps each such form to the reason.
+    If the experiment with the requested name has a different form, add an override that renames
+    that experiment. Otherwise, warn that earlier runs are not reused, provided that no stored
+    experiment has `form` yet and the form of the latest one is in `suspect`. `suspect` maps each
+    such form to the reason.
     """
     if stored.get(place.experiment, form) is not form:
         way.overrides.append("experiment.keep_old=true")  # otherwise the name is rejected as taken
@@ -154,7 +155,7 @@ def _handle_other_forms(
 
 @dataclass
 class _ScriptWays:
-    """Chooses between importing and copying, for a model that importing its script would define."""
+    """Chooses between importing and copying a model that is defined at a script's top level."""
 
     script: ImportedScript
     model: Any
@@ -177,7 +178,8 @@ class _ScriptWays:
                 return way
             return self._copy_if_complete() or self._import_script()
         stored_form = self._stored.get(self.place.experiment)
-        # Runs that imported the script itself are reused only if the script is imported again.
+        # If earlier runs imported the script itself, they can be reused only if the new runs import
+        # it too.
         is_continued = stored_form in (None, Form.SCRIPT) and Form.SCRIPT in self._stored.values()
         if script.needs_own_name or (is_continued and script.ends_with_guard):
             return self._import_script()
@@ -205,7 +207,11 @@ class _ScriptWays:
             return None
 
     def _import_to_avoid_left_state(self) -> Way | None:
-        """Import the model if a copy would only add state left by an earlier call of the model."""
+        """Import the model if a copy would include state from an earlier call of the model.
+
+        Return None if there is no such state, or if the guarded code may have modified other
+        variables too, since an import would miss those changes.
+        """
         script = self.script
         try:
             left_labels = self._file.left_state

@@ -42,7 +42,7 @@ def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) ->
 
 
 def run_shape(shape: Shape, *overrides: str) -> Reading:
-    """Measure `quorumlab run` with a shape, in a project that has only its model."""
+    """Measure `quorumlab run` on a `Shape`, in a project that contains only the model's file."""
     file = Path(workloads.__file__)
     model = ("--model", f"{file.name}:{shape.model}")
     return run_program("-m", *model, *shape.overrides(), *overrides, files=[file])
@@ -144,7 +144,10 @@ class Programs:
         return per_further_run({runs: run_network(runs, *self.overrides) for runs in sizes})
 
     def _draws(self, name: str, unit: str) -> Case:
-        """Compare replicates that each draw an input with plain replicates, at two points."""
+        """Compare replicates that each draw a random input with replicates that have fixed inputs.
+
+        Both experiments have two points.
+        """
 
         def measure(*settings: str) -> Reading:
             reading = run_shape(
@@ -157,7 +160,11 @@ class Programs:
         return Case(name, unit, partial(measure, DRAWN), reference, self._tiny_shape())
 
     def _calibrations(self) -> list[Case]:
-        """Compare a calibration with as many plain replicates, and with a tenth of its runs."""
+        """Return the two cases that time a calibration.
+
+        The first compares a calibration with the same number of ordinary replicates. The second
+        compares a calibration that has ten times as many runs with the first calibration.
+        """
         n = max(200, scaled(10_000, self.scale))
         settings = (NO_ISOLATION, *self.overrides)
         plain = partial(run_shape, Shape("queue", "speed", (1.2,), n), *settings)
@@ -236,9 +243,9 @@ def choose_cases(
 
     Args:
         names: the names of the cases. If empty, the default cases are chosen.
-        agents: the number of nodes of a single case of the built-in model. If `agents` or `steps`
-            is given, that case replaces `names`.
-        steps: the number of steps of that single case.
+        agents: the number of nodes in a custom case of the built-in model. If `agents` or `steps`
+            is given, only the custom case is returned, and `names` is ignored.
+        steps: the number of steps in the custom case.
         scale: the factor by which the size of whole-program cases is multiplied.
         overrides: KEY=VALUE overrides for whole-program cases.
 

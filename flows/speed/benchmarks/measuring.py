@@ -23,7 +23,7 @@ from quorumlab.tasks.monitoring.environment import describe_environment
 FIGURES = {"std": "sd", "50%": "median", "95%": "p95", "99%": "p99", "count": "n"}
 """Maps pandas' names of statistics to those in a report."""
 PROGRAM_FIGURES = ("driver_seconds", "disk_mb")
-"""Fields of `Reading` whose medians are in the results of whole programs."""
+"""The fields of `Reading` whose medians are reported for cases that run a whole program."""
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ def _measure_case(case: Case, repeat: int, console: Console) -> list[dict[str, A
 
 
 def statistics(samples: Sequence[Reading]) -> dict[str, Any]:
-    """Return the figures that a report has for the samples of one case."""
+    """Return the summary statistics of one case's samples, as they appear in a report."""
     table = pd.DataFrame(samples)
     described = table["value"].describe([0.5, 0.95, 0.99]).rename(FIGURES)
     figures = {str(name): None if pd.isna(x) else x for name, x in described.to_dict().items()}

@@ -22,7 +22,7 @@ FEATURES = 8
 
 
 def simulate_replicates(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
-    """Return the milliseconds of a replicate of one point, divided by `per`.
+    """Return the mean time to simulate one replicate, in milliseconds, divided by `per`.
 
     Args:
         replicates: the number of replicates of the built-in model to simulate.
@@ -46,7 +46,7 @@ def _jobs(replicates: int, nodes: int, flows: int, steps: int) -> list[Job]:
 
 
 def draw(replicates: int, nodes: int, flows: int, steps: int, per: int = 1) -> float:
-    """Return the milliseconds that NumPy alone takes to draw the normals of a replicate.
+    """Return how many milliseconds NumPy takes to draw the normal variates for one replicate.
 
     Args:
         replicates: the number of replicates to draw for.
@@ -73,7 +73,11 @@ def draw_on_all_processors(runs: int) -> float:
 
 
 def use_ledger(what: str) -> float:
-    """Time an `insert` of 1,000 rows (median) or a concurrent `query` (p95), in milliseconds."""
+    """Return the time of a ledger operation in milliseconds.
+
+    If `what` is "insert", this is the median time to insert 1,000 rows. If it is "query", this is
+    the 95th percentile of the time that a query takes while rows are being inserted.
+    """
     from quorumlab.sim_core.built_in.adapter.tables import ENTRY_TABLES
     from quorumlab.sim_core.built_in.engine.entries import VOTE, make_entries
     from quorumlab.sim_core.ledger.engine import open_engine

@@ -1,4 +1,4 @@
-"""Keep a report in the workspace, where trends read it, and log it to MLflow."""
+"""Store a report in the workspace, for the analysis of trends, and log it to MLflow."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ MAX_TAG = 4_000
 
 
 def keep_report(report: Mapping[str, Any], workspace: Path, output: Path | None = None) -> Path:
-    """Write a report to a new workspace file and to `output`; return the workspace file."""
+    """Write a report to a new file in the workspace, and return that file's path.
+
+    If `output` is given, the report is written there too.
+    """
     stem = report["at"].replace(":", "")
     stems = (f"{stem}_{n}" if n > 1 else stem for n in count(1))
     files = (workspace / FOLDER / f"{name}.json" for name in stems)

@@ -41,7 +41,7 @@ def read_report(path: Path) -> dict[str, Any]:
 
 
 def read_baseline(path: Path, names: Collection[str]) -> dict[str, Any]:
-    """Return a report to compare these cases with.
+    """Read an earlier report that serves as the baseline for the cases in `names`.
 
     Raises:
         DataError: the file is not a report, or contains none of these cases.
@@ -65,8 +65,8 @@ def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
 def cases_of(report: Mapping[str, Any]) -> set[str]:
     """Return the names of the cases in a report.
 
-    A report of the first release's suites gives an empty set, because its cases are not comparable
-    with the current cases.
+    The set is empty for a report from the first release. That release measured benchmark suites,
+    which are not comparable with the current cases.
     """
     return set() if "suite" in report else {row["name"] for row in report["results"]}
 

@@ -50,7 +50,7 @@ class Usage:
 
 @contextmanager
 def watching(process: psutil.Process) -> Iterator[Usage]:
-    """Follow a process until the block or the process ends."""
+    """Poll a process's memory and processor time until the `with` block or the process ends."""
     usage = Usage()
     is_over = Event()
 
@@ -83,7 +83,7 @@ def seconds_of(work: Callable[..., Any], *arguments: Any) -> float:
 
 
 def measure_here(work: Callable[..., float], *arguments: Any) -> Reading:
-    """Call a measuring function in this process, and add its peak memory."""
+    """Call a measuring function in this process, and return its result with the peak memory."""
     with watching(psutil.Process()) as usage:
         value = work(*arguments)
     return Reading(value, usage.peak_rss_mb)

@@ -43,8 +43,8 @@ def scaled(count: int, scale: float) -> int:
 def shapes(scale: float = 1) -> dict[str, Shape]:
     """Return the shapes by name.
 
-    `scale` multiplies the points of `points`, the steps of `series` and the replicates of the
-    others.
+    `scale` multiplies the number of points in the shape `points`, the number of steps in the shape
+    `series`, and the number of replicates in the other shapes.
 
     >>> shapes(0.1)["points"].overrides()
     ['parameters.speed=range(1.1,1.3,0.001)', 'experiment.replicates=5']

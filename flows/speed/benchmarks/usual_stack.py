@@ -57,7 +57,7 @@ def store(steps: pd.DataFrame) -> pd.DataFrame:
 
 
 def validate() -> None:
-    """Expect that no value is missing.
+    """Check with Great Expectations that no value is missing.
 
     Raises:
         ValueError: a value is missing.

@@ -13,7 +13,8 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.schema import ModelSettings
 
 MAX_RUN_SECONDS = 2.0
-"""Longer runs are not rehearsed, since a rehearsal may repeat them."""
+"""A run that takes longer than this gets no rehearsal, because a rehearsal may simulate the whole
+run again."""
 MAX_SECONDS = 30.0
 """A rehearsal is abandoned after this time. With another seed, a run may take much longer."""
 
@@ -23,7 +24,10 @@ class _TimeIsOver(Exception):
 
 
 def notes_on(trial: TriedRun, settings: ModelSettings) -> list[Note]:
-    """Return the model's notes on a point, with the notes of a rehearsal if one is feasible.
+    """Return the model's notes on a point.
+
+    If the point's runs are short enough, these include the notes from a *rehearsal*, in which the
+    model may simulate the point again to check it.
 
     Raises:
         QuorumlabError: a run fails.

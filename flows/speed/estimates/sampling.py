@@ -22,9 +22,11 @@ The longest trial is not counted, so that one slow point does not prevent the ot
 MAX_SECONDS = 30.0
 """A run without steps is abandoned when the trials have taken this long."""
 NEGLIGIBLE_SECONDS = 5.0
-"""If all runs together take less, start-up dominates and rough times are enough."""
+"""If all runs together take less than this, start-up time dominates. Rough estimates of the run
+times are then enough."""
 BATCHED_POINTS = 4
-"""The maximum number of points that are timed again in a batch, as workers execute them."""
+"""The maximum number of points that are timed again with a batch of runs, which is how workers
+execute runs."""
 BATCH_RUNS = 25
 """The maximum number of runs in such a batch."""
 BATCH_SECONDS = 0.5
@@ -34,7 +36,7 @@ BATCH_SECONDS = 0.5
 def try_points(
     runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
 ) -> dict[int, TriedRun]:
-    """Try one run of each of a sample of points, and return the trials by point index.
+    """Choose a sample of points, try one run of each, and return the trials by point index.
 
     Args:
         runs: the runs of all points, by point index.
@@ -61,7 +63,7 @@ def try_points(
 def _in_order_of_trial(points: list[int]) -> list[int]:
     """Return the first and last points, which are often extremes, and then the rest shuffled.
 
-    A regular stride could miss a factor of a grid.
+    Taking every n-th point of a grid instead could give the same value of one factor every time.
 
     >>> _in_order_of_trial([0, 1, 2]), _in_order_of_trial([7])
     ([0, 2, 1], [7])
@@ -95,7 +97,11 @@ def _time_in_batches(
 
 
 def _choose_batch(specs: Sequence[RunSpec], alone: TriedRun) -> Sequence[RunSpec]:
-    """Return the replicates that advance together, or as many as fit into `BATCH_SECONDS`."""
+    """Return the replicates of a point that are timed as one batch.
+
+    If the model simulates several replicates together and its steps are fast, the batch is one such
+    group. Otherwise it has as many replicates as fit into `BATCH_SECONDS`.
+    """
     n_together = Sizing.of(specs[0].model).together(specs[0].config)
     if n_together > 1 and alone.seconds / specs[0].steps < BATCH_SECONDS / BATCH_RUNS:
         return specs[: min(BATCH_RUNS, n_together)]

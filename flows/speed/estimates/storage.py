@@ -20,11 +20,12 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.system.folders.temporary import TemporaryFolder
 
 MEASURABLE_BYTES = 256 * 1024
-"""A ledger grows by pages, so copies of small runs are stored until it has grown by this much."""
+"""A ledger grows by whole database pages, so the size of one small run cannot be measured. Copies
+of the runs are therefore stored until the ledger has grown by this many bytes."""
 
 
 class Stored(NamedTuple):
-    """The disk space that one run of the full horizon needs."""
+    """The disk space that one run needs when all its steps are simulated."""
 
     ledger_bytes: float
     file_bytes: float

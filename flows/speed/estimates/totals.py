@@ -117,7 +117,7 @@ def estimate(
 def _interpolate_points(
     tried: Mapping[int, float], sizes: NDArray[np.float64]
 ) -> NDArray[np.float64]:
-    """Interpolate a quantity from the tried points to all points, and return it as `[n_points]`.
+    """Interpolate a quantity from the tried points to all points. The shape is `[n_points]`.
 
     The quantity is assumed to be proportional to `sizes`.
 
@@ -132,13 +132,16 @@ def _interpolate_points(
 
 
 def _points_of(runs: PlannedRuns) -> NDArray[np.int64]:
-    """Return the index `[n_runs]` of each run's point."""
+    """Return the index of each run's point, as an array of shape `[n_runs]`."""
     points = np.array([point_runs.point for point_runs in runs.by_point], dtype=np.int64)
     return points.repeat([len(point_runs) for point_runs in runs.by_point])
 
 
 def _unshared_fractions(runs: PlannedRuns) -> NDArray[np.float64]:
-    """Return the share `[n_runs]` of each run's steps that are not copied from another run."""
+    """Return the fraction of each run's steps that are not copied from another run.
+
+    The array has the shape `[n_runs]`.
+    """
     if not may_share_steps([point_runs[0] for point_runs in runs.by_point]):
         return np.ones(len(runs))
     shares = {
@@ -174,7 +177,8 @@ def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
 def _model_mb(trials: Mapping[int, TriedRun], own_mb: float) -> float:
     """Return the memory that the model adds to a worker.
 
-    A model with a separate process counts twice, because that process is forked for each run.
+    If the model has a separate process, its memory is counted twice, because that process is forked
+    for each run.
     """
     separate_mb = max((trial.model_mb for trial in trials.values()), default=0.0)
     return 2 * separate_mb or max(0.0, own_mb - WORKER.memory_mb)

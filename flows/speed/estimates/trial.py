@@ -25,28 +25,31 @@ from quorumlab.sim_core.runs.checkpoint_parts import in_parts
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicates
 
 STEPPING_SECONDS = 2.0
-"""How long steps are timed. The time of a longer run is extrapolated."""
+"""The time limit for timing a run's steps. If the run takes longer, it is stopped and its total
+time is extrapolated."""
 STORED_SHARE = 0.25
 """The share of a long run's timed steps that are simulated again, to measure their storage."""
 
 
 @dataclass(frozen=True)
 class TriedRun:
-    """A run that was tried. Figures are for its full horizon."""
+    """The trial of one run. Its measurements are extrapolated to the run's full number of steps."""
 
     spec: RunSpec
     """The run as it was simulated, possibly with a shorter horizon."""
     segments: Sequence[Segment]
-    """The run's segments. Empty if time ran out first, and `seconds` is then a lower bound."""
+    """The run's segments. If the trial hit its time limit before any step could be timed, there are
+    none, and `seconds` is a lower bound."""
     seconds: float
     share: float = 1.0
     """Share of the full horizon that the segments cover."""
     n_values: float = 0.0
-    """Values in the series of a run."""
+    """The total number of values in all series of the run."""
     model_mb: float = 0.0
     """Memory of the model's own process, if it has one."""
     part_bytes: int = 0
-    """Size of the parts of the large checkpoints that a run keeps. The segments lack them."""
+    """The size of the large checkpoints that the run keeps. These are transferred in separate
+    parts, so `segments` does not contain them."""
 
 
 class _TimeIsOver(Exception):
@@ -80,7 +83,7 @@ class _Observer:
         """
 
     def seconds(self) -> float:
-        """Return the time so far, with compile time only if every run would have to compile."""
+        """Return the elapsed time, including compile time only if each run may have to compile."""
         # The built-in model compiles each function once. A plug-in may compile again in every run.
         compiles_once = type(self._model).__module__.startswith("quorumlab.")
         return self.stopwatch.seconds() + (0 if compiles_once else self.stopwatch.compile_seconds())
@@ -127,7 +130,7 @@ def warm_up(spec: RunSpec) -> None:
 
 
 def try_run(spec: RunSpec, deadline: float) -> TriedRun:
-    """Simulate a run, or its first steps. `deadline` is a time of `time.monotonic`.
+    """Simulate a run, or its first steps. `deadline` is on the clock of `time.monotonic`.
 
     Raises:
         QuorumlabError: the run fails.
@@ -151,7 +154,8 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
 
     Args:
         specs: the replicates of one point.
-        stepping_seconds: how long steps are timed. The time of a longer run is extrapolated.
+        stepping_seconds: the time limit for timing the steps. If the runs take longer, they are
+            stopped and their total time is extrapolated.
 
     Raises:
         QuorumlabError: a run fails.
